@@ -7,7 +7,7 @@ import { eventOf, spanOf, type WatchLog } from "../sim/index.ts";
 import { type Recorder, type Seat, watchMethod } from "./recorder.ts";
 
 const againMs = 50;
-/** A watch that is silent for this long is reopened on another member, because its own may be partitioned. */
+/** Time without a response after which the watch is reopened on a newly picked member. The current member may be partitioned. */
 const silentMs = 2_000;
 
 /** Dependencies of a watcher, and the log that it fills. */
@@ -18,7 +18,7 @@ export interface WatcherParts {
   pick(): Seat | undefined;
 }
 
-/** Watches all keys from revision 1, and reconnects after failures. */
+/** Watches the key range of its `WatchLog` from revision 1, and reconnects after failures. */
 export class Watcher {
   readonly #parts: WatcherParts;
   #next = 1;

@@ -1,12 +1,12 @@
 /**
- * The TypeScript client on a real server, as an application uses it. Each check brings its own keys, so that all may run on one server,
- * ours or the real etcd.
+ * Checks of the TypeScript client against a real server. Each check uses its own keys, so that all of them can run on one server,
+ * either etcd-ts or Go etcd.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { EtcdClient, type EtcdError, op } from "@etcd-ts/client";
 
-/** A part of the client, and what it must do. */
+/** A named check of one feature of the client. */
 export interface ClientCheck {
   readonly name: string;
   readonly run: (client: EtcdClient, endpoint: string) => Promise<void>;

@@ -1,11 +1,11 @@
 /**
- * Clients against a model, on a seeded schedule of expiring tokens, changed permissions, restarts, frozen members and deleted lock keys.
+ * Checks clients against a model, on a seeded schedule of expiring tokens, changed permissions, restarts, pauses and deleted lock keys.
  * The model is the cluster's own history, read at the end:
  *
- * - A watch delivers exactly the history of its range. Only one below `volatile/` may end, and only with `permissionDenied`.
- * - A lease's signal aborts before its key disappears. Only one with a key below `volatile/` may be lost.
+ * - A watch delivers exactly the history of its range. Only a watch below `volatile/` may end, and only with `permissionDenied`.
+ * - A lease's signal aborts before its key disappears. Only a lease with a key below `volatile/` may be lost.
  * - A lock is granted only to the oldest key of its queue, and its holder is signalled when that key is deleted.
- * - Streams and logins stay below a rate.
+ * - The clients open at most `requestsPerSecondMax` streams and logins per second.
  */
 import assert from "node:assert/strict";
 import { type EtcdClient, EtcdError, type Lease, type WatchEvent } from "@etcd-ts/client";
@@ -16,7 +16,7 @@ const faultCount = 8;
 const faultMs = 6_000;
 const ttlSeconds = 12;
 const lockName = "stable/lock";
-/** Covers the keepalive interval and timeout, after which an idle watch moves away from a frozen member. */
+/** Time that clients get to recover. It covers the keepalive interval and timeout, after which an idle watch leaves a paused member. */
 const settleMs = 20_000;
 const requestsPerSecondMax = 60;
 
@@ -27,7 +27,7 @@ interface WatchLog {
   error?: EtcdError;
 }
 
-/** Runs one schedule, and rejects at the first violated guarantee. Resolves to how much was checked. */
+/** Runs one schedule, and rejects at the first violated guarantee. Resolves to the numbers of events, leases and locks checked. */
 export async function checkAgainstModel(seed: number): Promise<{ events: number; leases: number; locks: number }> {
   using cluster = await SimulatedCluster.start({ seed, tokens: seed % 2 === 0 ? "simple" : "jwt" });
   return await new ModelRun(cluster, new SeededRandom(seed)).run();
@@ -79,7 +79,7 @@ class ModelRun {
     return { events, leases: this.#leases.size, locks: this.#grants.length };
   }
 
-  /** Repeats a step at random intervals. A request may fail, but only because of an outage or a permission. */
+  /** Repeats a step at random intervals. Ignores Unavailable and DeadlineExceeded errors, and rethrows all others. */
   async #repeat(intervalMaxMs: number, step: () => Promise<void>): Promise<void> {
     while (!this.#isOver) {
       await step().catch((error: unknown) => {

@@ -8,16 +8,16 @@ import { EtcdClient, EtcdError } from "@etcd-ts/client";
 import { SeededRandom } from "../harness/index.ts";
 import { type Faults, FlakyProxy } from "./flaky-proxy.ts";
 
-/** The length and the seed of a run. */
+/** The server, seed and length of a run. */
 export interface CutOptions {
   /** Host and port of a server. */
   readonly endpoint: string;
   readonly seed: number;
-  /** The run ends after this many disconnects. */
+  /** Number of disconnects after which the run ends. */
   readonly cutCount: number;
 }
 
-/** The counts of a run, which show that it did exercise the faults. */
+/** The numbers of disconnects, watch events and acquired locks in a run, which show that it exercised the faults. */
 export interface CutReport {
   readonly cutCount: number;
   readonly eventCount: number;
@@ -27,10 +27,10 @@ export interface CutReport {
 const watcherCount = 8;
 /** Maximum number of changes that a watcher may lag, so that the replay after one disconnect finishes before the next. */
 const behindMax = 50;
-/** The client drops a connection whose keepalive ping gets no response in 200 ms. A healthy one on loopback is faster. */
+/** Client options with short timeouts, to detect a hanging connection quickly. A healthy loopback connection responds well in time. */
 const impatient = { keepaliveIntervalMs: 300, keepaliveTimeoutMs: 200, connectTimeoutMs: 2_000 };
 
-/** Runs the client through the cuts, and rejects at the first violated guarantee. */
+/** Runs the client through repeated disconnects, and rejects at the first violated guarantee. */
 export async function surviveCuts({ endpoint, seed, cutCount }: CutOptions): Promise<CutReport> {
   const faults: Faults = { random: new SeededRandom(seed), bytesMax: 60_000, hangShare: 0.1 };
   const proxy = await FlakyProxy.start(Number(endpoint.split(":")[1]), faults);
@@ -57,7 +57,7 @@ export interface Ordeal {
   readonly cut: EtcdClient;
 }
 
-/** Half of the watchers watch all keys, and half a single key. Their events are compared with the writes. */
+/** Checks that prefix watchers and single-key watchers receive exactly the writes. Returns the total number of events. */
 async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   const written: string[] = [];
   const targets = Array.from({ length: watcherCount }, (_, index) =>
@@ -90,10 +90,10 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** The lock timeout: longer than any outage, and than the wait in a queue of three clients. */
+/** Timeout for acquiring the lock. It exceeds both the longest outage and the wait in a queue of three clients. */
 const lockMs = 60_000;
 
-/** Counts holders from when they acquire the lock until they release it or are notified that they may have lost it. */
+/** Checks that three competing workers never hold a lock at the same time. Returns how often the lock was acquired. */
 export async function checkLocks({
   isOver,
   cut,

@@ -27,7 +27,7 @@ export class FlakyProxy {
     this.#server = server;
   }
 
-  /** Listens on a free port and forwards to the target's. */
+  /** Listens on a free port and forwards connections to `targetPort`. */
   static start(targetPort: number, faults: Faults): Promise<FlakyProxy> {
     const server = createServer({ noDelay: true }, (near) =>
       proxy.#forward(near, connect({ port: targetPort, noDelay: true }), faults),
@@ -42,7 +42,7 @@ export class FlakyProxy {
     return `127.0.0.1:${typeof address === "object" ? address?.port : ""}`;
   }
 
-  /** Connections that are open at present. */
+  /** Number of connections that are currently open. */
   get connectionCount(): number {
     return this.#sockets.size / 2;
   }

@@ -1,6 +1,6 @@
 /**
  * Three real members with authentication on a simulated clock, disk and network, and real clients that reach them over in-memory
- * HTTP/2. Minutes pass in a second, and a seed repeats a run exactly.
+ * HTTP/2. Simulated minutes take about a second, and the same seed reproduces a run exactly.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -77,7 +77,7 @@ export class SimulatedCluster {
     return this.world.clock.nowMs();
   }
 
-  /** Returns a client of all members for a user, whose password is the name. */
+  /** Returns a client that has all members as endpoints and logs in as `username`. The password equals the user name. */
   client(username: string, options: Partial<EtcdClientOptions> = {}): EtcdClient {
     const transport = { connect: async (target: Target) => this.#connect(target) };
     const ports = {
@@ -104,17 +104,17 @@ export class SimulatedCluster {
     return isPermitted ? access.permit("app", { type: "readwrite", target }) : access.forbid("app", { target });
   }
 
-  /** Lets simulated time pass; only one caller may do so at a time. */
+  /** Advances the simulated clock by `byMs`. Calls must not overlap. */
   pass(byMs: number): Promise<void> {
     return this.world.runUntil(this.nowMs + byMs);
   }
 
-  /** Resolves after a simulated delay, while another caller lets time pass. */
+  /** Resolves after a simulated delay. Does not advance the clock, so another caller must. */
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.world.clock.setTimer(delayMs, resolve));
   }
 
-  /** Lets time pass until a condition holds; fails if that takes longer than `withinMs`. */
+  /** Advances the simulated clock until a condition holds; fails if that takes longer than `withinMs`. */
   async until(condition: () => boolean, withinMs = 30_000): Promise<void> {
     const dueMs = this.nowMs + withinMs;
     while (!condition()) {
@@ -123,7 +123,7 @@ export class SimulatedCluster {
     }
   }
 
-  /** Lets time pass until a promise settles, and returns it. */
+  /** Advances the simulated clock until a promise settles, and returns its result. */
   async finish<Value>(promise: Promise<Value>, withinMs?: number): Promise<Value> {
     let isSettled = false;
     const settle = (): void => {
@@ -186,7 +186,7 @@ export class SimulatedCluster {
     this.#listeners.delete(index);
   }
 
-  /** A frozen member accepts the connection, as its kernel would, but nothing is delivered until it runs again. */
+  /** Opens an in-memory connection to a member. A paused member accepts it, as its kernel would, but gets no data until it resumes. */
   #connect({ host }: Target): ByteStream {
     const listener = this.#listeners.get(Number(host.slice(1)));
     if (listener === undefined) throw new Error("connection refused");

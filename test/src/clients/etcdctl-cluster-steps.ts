@@ -1,5 +1,5 @@
 /**
- * An operator's etcdctl commands on a cluster of three, in order, including every invalid request. The same table runs
+ * An operator's etcdctl commands on a cluster of three, in order, including invalid ones. The same table runs
  * on etcd-ts and on the real etcd, with the same addresses, so that IDs and their order are equal too.
  */
 
@@ -11,11 +11,11 @@ export interface ClusterStep {
   readonly to?: string;
   /** Whether to retry the command until its exit code is 0. */
   readonly isAwaited?: boolean;
-  /** Retries the command until its output matches this pattern. */
+  /** A pattern that the output must match. The command is retried until it does. */
   readonly until?: RegExp;
   /** Whether the output lines may come in any order. */
   readonly isUnordered?: boolean;
-  /** Replaces the command: starts, kills or restarts a member, or waits until it is the leader. */
+  /** An action to run instead of a command: start, kill or restart a member, or make it the leader. */
   readonly act?: { readonly what: "start" | "kill" | "restart" | "lead"; readonly member: string };
 }
 
@@ -130,5 +130,5 @@ const losses: readonly ClusterStep[] = [
   { args: "member remove $m1", to: "m1" },
 ];
 
-/** All steps with a cluster, in order. */
+/** All steps of the three-member session, in the order in which they run. */
 export const clusterSteps: readonly ClusterStep[] = [...looks, ...leaderships, ...mistakes, ...growth, ...losses];

@@ -11,7 +11,7 @@ const bootstrapMembers = ["m1", "m2", "m3"];
 const names = [...bootstrapMembers, "m4"];
 const patienceMs = 90_000;
 const againMs = 250;
-/** Membership changes are refused until the members have been connected for five seconds. */
+/** Time to wait after bootstrap, because membership changes are refused until the members have been connected for five seconds. */
 const connectedMs = 6_000;
 
 const masks: readonly (readonly [RegExp, string])[] = [
@@ -25,7 +25,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash|Revision|CompactRevision)" : \d+/g, '"$1" : <n>'],
   [/"version":"[^"]*"/g, '"version":"<version>"'],
   [/"Version" : "[^"]*"/g, '"Version" : "<version>"'],
-  // The member that responds first reports its own ID.
+  // The ID in a response header varies, because it is that of whichever member responded.
   [/("member_id":|"MemberID" : )\d+/g, "$1<id>"],
   [/^(\S+:\d+), \d+$/gm, "$1, <hash>"],
   [

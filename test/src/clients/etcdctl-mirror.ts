@@ -1,4 +1,4 @@
-/** `etcdctl make-mirror` from one server to another: existing keys, new keys and deletions. */
+/** Checks that `etcdctl make-mirror` copies existing keys, new keys and deletions from one server to another. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { promisify } from "node:util";

@@ -1,5 +1,5 @@
 /**
- * Runs etcdctl against a member with TLS, authentication, or both. Its output must equal that with the real etcd. Texts
+ * Runs etcdctl against a member with TLS, authentication, or both. The output must be the same as against Go etcd. Messages
  * that changed between 3.4 and 3.7 count as equal.
  */
 import { mkdtempSync, rmSync } from "node:fs";
@@ -14,7 +14,7 @@ export interface Protection {
   readonly hasUsers: boolean;
 }
 
-/** Every combination except no protection, which other steps cover. */
+/** Every combination of TLS and authentication except neither, which etcdctl-steps.ts covers. */
 export const protections: readonly Protection[] = [
   { isSecure: true, hasUsers: false },
   { isSecure: false, hasUsers: true },
@@ -32,7 +32,7 @@ const bootstrap = [
   "role get app",
 ];
 
-/** Allowed and denied calls of a user with a role; `FILE` is replaced by a unique path. */
+/** Commands run as `alice`, some allowed by her role and some denied; `FILE` is replaced by a unique path. */
 const ofAlice = [
   ...["put app/x 1", "put other 1", "get app/ --prefix", "get one", "get one two", "del one", "del app/x"],
   ...["user list", "user get alice", "user get root", "member list", "endpoint health", "alarm list"],

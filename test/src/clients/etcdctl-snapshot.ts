@@ -1,6 +1,6 @@
 /**
- * `etcdctl snapshot`: a snapshot of an etcd-ts member must pass its `status`, and the real etcd, started from its
- * `restore`, must have the same keys with all versions (`hashkv`), leases, users and roles.
+ * Checks `etcdctl snapshot`. A snapshot of an etcd-ts member must pass `snapshot status`. Go etcd, started on the output of
+ * `snapshot restore`, must have the same keys with all versions (`hashkv`), leases, users and roles.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -54,7 +54,7 @@ function listAll(server: ServerProcess): Promise<string[]> {
   return Promise.all(listings.map((command) => etcdctl(command, server)));
 }
 
-/** Returns what a call prints, without the address; throws when it fails. */
+/** Runs etcdctl and returns its stdout with the server's address removed. Throws if the exit code is not 0. */
 async function etcdctl(command: string, server?: ServerProcess): Promise<string> {
   const endpoint = server === undefined ? [] : ["--endpoints", server.endpoint];
   const { code, stdout, stderr } = await runProgram("etcdctl", [...endpoint, ...command.split(" ")]);

@@ -11,11 +11,11 @@ export interface Step {
   readonly stdin?: string;
   /** For a command that never exits: interrupt it once it has printed at least this many lines and is idle. */
   readonly untilLines?: number;
-  /** Saves the first group of a match in the output under a name. */
+  /** A pattern to find in the output, and the name under which its first group is saved for later steps. */
   readonly save?: { readonly name: string; readonly match: RegExp };
   /** Whether the output is a protobuf message. Its header contains IDs, and is not compared. */
   readonly isProtobuf?: boolean;
-  /** Takes a minute; runs only with `--with-perf`. */
+  /** Whether the step is a benchmark, which takes a minute and runs only with `--with-perf`. */
   readonly isPerf?: boolean;
 }
 

@@ -1,5 +1,5 @@
 /**
- * `etcdctl backup` with API 2, which reads a stopped member's newest snapshot file and the log after it. The real etcd
+ * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it. The real etcd
  * and etcd-ts must then bootstrap a cluster from the backup and have every key, most of which are only in the snapshot
  * file.
  */
@@ -13,10 +13,10 @@ const listing = ["get /many/0", "get /many/64", "ls --recursive --sort", "get /k
 
 const snapshotCount = 20;
 const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
-/** Enough for several snapshots, and for keys written after the last one. */
+/** Number of keys to write: enough to trigger several snapshots and leave some keys after the last snapshot. */
 const keys = 3 * snapshotCount + 5;
 
-/** Backs up a fresh member with an etcdctl. Returns no violations if the real etcd and etcd-ts restore the same data. */
+/** Backs up a fresh member with the etcdctl binary `program`. Returns no violations if Go etcd and etcd-ts both restore its data. */
 export async function checkBackup(binary: string, program = "etcdctl"): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const backup = join(folder, "backup");

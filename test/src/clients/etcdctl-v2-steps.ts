@@ -158,5 +158,5 @@ const clusterSteps: readonly V2Step[] = [
   { args: "member list" },
 ];
 
-/** All calls, in the order in which they run. The last ones cost the single member its quorum. */
+/** All calls, in the order in which they run. The last calls add a second member that never starts, so quorum is lost. */
 export const etcdctlV2Steps: readonly V2Step[] = [...keySteps, ...watchSteps, ...authSteps, ...clusterSteps];

@@ -1,6 +1,6 @@
 /**
  * Runs etcdctl with API 2 against a server, and reduces its output to what must be equal between two servers. IDs,
- * addresses, times and Raft's counters are masked; everything else counts, including the exit code.
+ * addresses, times and Raft's counters are masked; everything else is compared, including the exit code.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,7 +26,7 @@ interface Talk {
   readonly program: string;
 }
 
-/** Runs all steps in order with an etcdctl, and returns the output of each. */
+/** Runs all v2 steps in order with the etcdctl binary `program`, and returns the output of each. */
 export async function showAllV2(server: ServerProcess, program = "etcdctl"): Promise<Shown[]> {
   const talk = { server, program };
   const memberId = /^[0-9a-f]+/.exec((await finish(etcdctl(talk, ["member", "list"]))).output)?.[0] ?? "";
@@ -99,7 +99,7 @@ async function watchersAt({ endpoint }: ServerProcess): Promise<number> {
   return ((await response.json()) as { watchers: number }).watchers;
 }
 
-/** Sorts the lines, because Go lists them in random map order. */
+/** Sorts the output's lines and the members in `ETCD_INITIAL_CLUSTER`, because Go etcd lists them in random map order. */
 function inLineOrder(output: string): string {
   const lines = output.replace(/(?<=ETCD_INITIAL_CLUSTER=").*(?=")/, (list) => list.split(",").sort().join(","));
   return lines.split("\n").sort().join("\n");

@@ -16,7 +16,7 @@ const stepTimeoutMs = 15_000;
 const silenceMs = 200;
 const perfTimeoutMs = 120_000;
 
-/** The masks, in order; each replaces a value that differs between any two servers. */
+/** Patterns and their replacements, applied in order. Each hides a value that differs between any two servers. */
 const masks: readonly (readonly [RegExp, string])[] = [
   [/127\.0\.0\.1:\d+/g, "<endpoint>"],
   [
@@ -100,7 +100,8 @@ export function mask(output: string): string {
 }
 
 /**
- * While a watcher catches up, etcd's headers have the store's revision, and ours the last event's, which guarantees
+ * Masks the header revision in watch output. While a watcher catches up, Go etcd reports the store's revision.
+ * etcd-ts reports the last event's revision, which guarantees
  * that all earlier events were sent. Clients resume from the events' own revisions.
  */
 function maskWatchHeader(output: string): string {

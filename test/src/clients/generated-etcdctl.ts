@@ -1,6 +1,6 @@
 /**
- * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each has a server of
- * its own; after every line the exit codes, the output and the stores must be equal. Ours runs in this process.
+ * Differential test of our `etcdctl` against a real one, on generated arguments, standard input and environments. Each program has its
+ * own server. After every command line, the exit codes, stdout and stores must be equal. Our `etcdctl` runs in this process.
  */
 import { EtcdClient, services } from "@etcd-ts/client";
 import { runInProcess } from "@etcd-ts/ctl/testing";
@@ -24,7 +24,7 @@ export interface GeneratedOptions {
   readonly count: number;
 }
 
-/** How many lines were compared and how many of them succeeded, and a report of each difference. */
+/** The numbers of command lines that were compared and that succeeded, and a report of each difference. */
 export interface GeneratedResult {
   readonly comparedCount: number;
   readonly succeededCount: number;
@@ -37,7 +37,7 @@ interface Ended {
   readonly stderr: string;
 }
 
-/** Runs the lines of a seed with both programs. Stops at the first line after which the stores differ. */
+/** Generates command lines from a seed and runs each with both etcdctl programs. Stops as soon as the two stores differ. */
 export async function compareGenerated({ binary, real, seed, count }: GeneratedOptions): Promise<GeneratedResult> {
   const { stdout: version } = await runProgram(real, ["version"]);
   const isOlder = !/version: 3\.[7-9]/.test(version);
@@ -66,7 +66,7 @@ export async function compareGenerated({ binary, real, seed, count }: GeneratedO
   return result;
 }
 
-/** One of the two programs with its server. */
+/** One side of the comparison: an etcdctl program and its own server. */
 class Side {
   readonly #server: ServerProcess;
   readonly #client: EtcdClient;
@@ -95,7 +95,7 @@ class Side {
     const fill = (text: string): string => text.replace(poolRevision, revision);
     const args = [`--endpoints=${this.#server.endpoint}`, ...line.args.map(fill)];
     const { code, stdout, stderr } = await this.#program({ ...line, args, stdin: fill(line.stdin) });
-    // The usage that follows a wrong flag changes from release to release.
+    // Drop the usage text that follows an invalid flag, because it differs between releases.
     const masked = stdout
       .replace(/^NAME:\n[\s\S]*/m, "")
       .replace(/^lease \w+ granted/, "lease <id> granted")
@@ -113,7 +113,7 @@ class Side {
     return (await this.#client.call(KV.Txn, { success })).header?.revision ?? 0;
   }
 
-  /** Restores the leases of the pool and revokes all others, whose ids are random. Returns the pool's leases that were missing. */
+  /** Grants the leases of `leasePool` that are missing, and returns their IDs. Revokes all other leases, whose IDs are random. */
   async #resetLeases(): Promise<string[]> {
     const ids = (await this.#client.call(Lease.LeaseLeases, {})).leases.map(({ id }) => id);
     for (const id of ids) if (!leasePool.includes(id)) await this.#client.call(Lease.LeaseRevoke, { id });
@@ -156,7 +156,7 @@ async function runOurs({ args, env, stdin, isWatch }: GeneratedLine): Promise<En
   return Promise.race([ended, late]).finally(() => clearTimeout(timer));
 }
 
-/** Node passes only UTF-8 to a child, so bash produces the bytes from escapes. */
+/** Runs Go's etcdctl through bash, which turns escapes into raw bytes. Node can pass only UTF-8 arguments to a child. */
 async function runReal(program: string, { args, env, stdin, isWatch }: GeneratedLine): Promise<Ended> {
   const spell = (text: string): string => `$'${bytesOf(text).toString("hex").replace(/../g, "\\x$&")}'`;
   const variables = Object.entries({ ETCDCTL_API: "3", ...env }).map(([name, value]) => `${name}=${spell(value)}`);

@@ -4,7 +4,7 @@
  */
 import type { SeededRandom } from "../harness/index.ts";
 
-/** One run of `etcdctl`. A watch exits by running `false` on its first event; its input stays open until then. */
+/** One `etcdctl` invocation. A watch runs `false` on its first event, which makes etcdctl exit; stdin stays open until then. */
 export interface GeneratedLine {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -15,12 +15,12 @@ export interface GeneratedLine {
 const utf8 = (text: string): string => Buffer.from(text).toString("latin1");
 const unicodeSpaces = [..."\u0085\u00a0\u2003\u2028\u3000\ufeff"].map(utf8);
 
-/** Keys that exist before each watch. If one is wrongly split at its whitespace, it becomes a range that includes `m`. */
+/** Keys that exist before each watch. If a key such as `a z` is wrongly split at its whitespace, it becomes a range that includes `m`. */
 export const keyPool: readonly string[] = [
   ...["a", "a/b", "m", "z", "k=v", "it's", 'q"q', "a\\n", "a z", "a\tz", "a\vz", "a\rz", "a\xff", "\xff\xff", "\xc2"],
   ...[utf8("\u00e9\u{1f600}"), ...unicodeSpaces.map((space) => `a${space}z`)],
 ];
-/** IDs of the leases that exist before each line. */
+/** IDs of the leases that exist before each command line runs. */
 export const leasePool: readonly bigint[] = [0x1fn, 0x10n, 2n ** 63n - 1n];
 /** Placeholder for the revision at which `keyPool` was put. */
 export const poolRevision = "<revision>";
@@ -45,7 +45,7 @@ const leaseIds = ["1F", "001f", "0x1f", "+1f", "-1f", "1_f", "16", "1fg", "1f ",
 const booleans = ["true", "True", "TRUE", "t", "1", "false", "F", "0", "yes", "on", "tRUE", " true", ""];
 const durations = ["30s", "1m30s", ".5m", "+20s", "30000000us", "1000h", "30", "1d", "", "0", "-1s"];
 
-/** Generates command lines; the same seed gives the same ones. */
+/** Generates command lines; the same seed gives the same sequence. */
 export class LineGenerator {
   readonly #random: SeededRandom;
 
@@ -53,7 +53,7 @@ export class LineGenerator {
     this.#random = random;
   }
 
-  /** Returns the next line of the sequence. */
+  /** Returns the next generated command line. */
   next(): GeneratedLine {
     const plain = (args: string[], stdin = ""): Partial<GeneratedLine> => ({
       args: [...args, ...this.#globals()],
@@ -130,7 +130,7 @@ export class LineGenerator {
     return Object.fromEntries(entries.flatMap((entry) => this.#maybe(0.06, entry)));
   }
 
-  /** Returns a put, a get or a del; `spell` formats each key and value. */
+  /** Returns the arguments of a random `put`, `get` or `del` command; `spell` formats each key and value. */
   #request(spell: (word: string) => string): string[] {
     const key = (): string => spell(this.#key());
     const range = (): string[] => [...this.#switch("prefix"), ...this.#maybe(0.3, ...this.#switch("from-key"))];

@@ -1,14 +1,14 @@
 /**
- * The intended differences between our `etcdctl` and Go's. The differential test leaves such lines out; `test/src/ctl`
- * covers ours.
+ * The intended differences between our `etcdctl` and Go's. The differential test skips the command lines that show them;
+ * `test/src/ctl` tests our behaviour in these cases.
  */
 import { isUtf8 } from "node:buffer";
 import type { GeneratedLine } from "./generated-lines.ts";
 
-/** One difference, and how to recognize the lines that may show it. */
+/** One intended difference, with a predicate for the command lines that may show it. */
 export interface IntendedDifference {
   readonly why: string;
-  /** Whether ours behaves as 3.7 does, so that only older releases differ. */
+  /** Whether our etcdctl behaves as Go's 3.7 does, so that only older releases differ. */
   readonly onlyOlder?: true;
   readonly applies: (line: GeneratedLine) => boolean;
 }

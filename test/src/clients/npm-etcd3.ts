@@ -1,12 +1,12 @@
 /**
- * The npm package `etcd3` (1.1.2) through its own API, as an application uses it: put, get, delete, transactions, a
+ * Checks a server with the npm package `etcd3` (1.1.2), as an application uses it: put, get, delete, transactions, a
  * watcher that must see every change, leases that delete their keys, and a lock between two clients.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { Etcd3 } from "etcd3";
 
-/** Uses the client on a server, and rejects at the first unexpected result. */
+/** Runs the checks with the `etcd3` client against a server, and rejects at the first unexpected result. */
 export async function checkNpmEtcd3(endpoint: string): Promise<void> {
   const client = new Etcd3({ hosts: `http://${endpoint}` });
   try {

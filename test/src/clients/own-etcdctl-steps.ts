@@ -13,15 +13,15 @@ export interface OwnStep {
   readonly env?: Readonly<Record<string, string>>;
   /** For a command that never exits: interrupt it once it has printed this many lines and is idle. */
   readonly untilLines?: number;
-  /** Saves the first group of a match in the output under a name. */
+  /** A pattern to find in the output, and the name under which its first group is saved for later steps. */
   readonly save?: { readonly name: string; readonly match: RegExp };
-  /** The reason why releases before 3.7 respond differently. */
+  /** The reason why etcdctl before 3.7 behaves differently. If set, the step is skipped when comparing with such a release. */
   readonly since37?: string;
 }
 
 const formats = ["simple", "fields", "json", "protobuf", "table"];
 
-/** Returns the same command for every output format, and for an invalid one. */
+/** Returns one step of the command for each `-w` output format, and one for the invalid format `yaml`. */
 function inAllFormats(args: string, rest: Omit<OwnStep, "args"> = {}): OwnStep[] {
   return [...formats, "yaml"].map((format) => ({ ...rest, args: `${args} -w ${format}` }));
 }

@@ -19,7 +19,7 @@ const isKnown = `(?!${knownIds.join("|")})`;
 const masks: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`\\b${isKnown}[0-9a-f]{13,16}\\b`, "g"), "<id>"],
   [new RegExp(`("(?:ID|id|Lease|lease)" ?: ?)${isKnown}\\d+`, "g"), "$1<id>"],
-  // The Raft term in a protobuf header, after the member ID and the revision.
+  // The Raft term in a hex-encoded protobuf header, after the member ID and the revision.
   [/(?<=d985a1ae8bfbb3d8cf01(?:18[0-9a-f]{2})?)200\d/g, "<term>"],
   [/"key":"b2ZmaWNl[^"]*"/g, '"key":"<office>"'],
   [/(?<=2f2f3132372e302e302e313a)(3\d){4,5}/g, "<port>"],
@@ -30,9 +30,9 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [/\b\d+%/g, "<share>"],
   [/\u2500+/g, "\u2500"],
   [/ +(?=.*\u2502)/g, " "],
-  // Commands that only ours has.
+  // Help lines of the commands that only our etcdctl has.
   [/^ {2}(diff|export|history|import|ls|replica|rollback|top) .*\n/gm, ""],
-  // Flags of `get` that only ours has, which also widen the first column of its usage.
+  // Help lines of the `get` flags that only our etcdctl has. They widen the flag column, so the next mask collapses its padding.
   [/^ {6}--(backup-key-file|decode|format|from|show-secrets|timeline) .*\n/gm, ""],
   [/^( +(?:-\w, )?--[\w-]+(?: \w+)?) {2,}/gm, "$1  "],
   [/^.*shadowed by corresponding.*\n/gm, ""],
@@ -53,7 +53,7 @@ interface Shown {
   readonly text: string;
 }
 
-/** Compares two programs, each on its own server started from `binary`. Returns the differences. */
+/** Compares two etcdctl programs, each on its own server started from `binary`. Returns the step count and the differences. */
 export async function compareEtcdctl(
   binary: string,
   programs: { readonly ours: readonly string[]; readonly real: readonly string[] },
@@ -104,7 +104,7 @@ async function showAll(options: {
   return shown;
 }
 
-/** Runs a command line. Returns its stdout, the part of stderr that a script would read, and its exit status. */
+/** Runs a command line. Returns its stdout (in hex if it is binary), stderr and exit status as one string. */
 async function runStep({ env, stdin: input = "", untilLines }: OwnStep, command: readonly string[]): Promise<string> {
   const options = { env: { ...api3, ...env }, input, untilLines, silenceMs, timeout: stepTimeoutMs };
   const { stdout, stderr, exit = "interrupted" } = await runCommand(command, options);

@@ -17,7 +17,7 @@ const outputKept = 8_192;
 /** The shortest TTL that Patroni allows. */
 const ttlSeconds = 20;
 
-/** Patroni's names for its two ways to use etcd: API 2, and the JSON gateway of API 3. */
+/** Patroni's name for the API that it uses: `etcd` for the v2 API, and `etcd3` for the v3 JSON gateway. */
 export type PatroniApi = "etcd" | "etcd3";
 
 type Server = Pick<ServerProcess, "endpoint">;
@@ -26,7 +26,7 @@ type Server = Pick<ServerProcess, "endpoint">;
 interface PatroniOptions {
   readonly command?: readonly string[];
   readonly login?: { readonly username: string; readonly password: string };
-  /** Reads the leader key with that login. */
+  /** Returns the value of Patroni's leader key, authenticating with `login`. The default reads it without authentication. */
   readonly readLeader?: () => Promise<string>;
 }
 
@@ -69,7 +69,7 @@ async function tell(
   if (lines !== "before, while both run, after") throw new Error(`the table has: ${lines}`);
 }
 
-/** One node: its folder, its ports and, once started, its processes. */
+/** One Patroni node: its folder, its ports and, once started, its processes. */
 class PatroniNode {
   readonly name: string;
   readonly #folder: string;
@@ -93,7 +93,7 @@ class PatroniNode {
   }
 
   start(command: readonly string[]): void {
-    // After SIGKILL, its PostgreSQL would outlive an interrupted suite.
+    // Use SIGTERM when the suite is interrupted, because SIGKILL would leave Patroni's PostgreSQL running.
     const options = { ...asPostgres(), killSignal: "SIGTERM", outputLengthMax: outputKept } as const;
     this.#program = new Program([...command, join(this.#folder, "patroni.yml")], options);
   }

@@ -1,4 +1,4 @@
-/** Runs one command line of a comparison, also one that prints until it is interrupted, such as `watch`. */
+/** Runs one command line for an etcdctl comparison. Can interrupt commands that never exit, such as `watch`. */
 import { Program, type ProgramOptions } from "../harness/index.ts";
 
 /** The output of a command, and how it exited; `exit` is undefined if it was interrupted. */
@@ -9,7 +9,7 @@ export interface StepOutput {
   readonly exit: string | undefined;
 }
 
-/** The input of a command. With `untilLines`, it gets SIGINT once it has printed that many lines and been silent for `silenceMs`. */
+/** Options of `runCommand`. The command gets SIGINT once it has printed `untilLines` lines, if set, and been silent for `silenceMs`. */
 export interface StepOptions extends ProgramOptions {
   readonly untilLines: number | undefined;
   readonly silenceMs: number;

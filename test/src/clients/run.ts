@@ -1,5 +1,5 @@
 /**
- * Third-party clients on our server. etcdctl's output is compared with what it prints on the real etcd; the Python clients and npm's
+ * Runs third-party clients against etcd-ts. etcdctl's output is compared with its output on Go etcd; the Python clients and npm's
  * etcd3 use their own APIs and check what they get. The checks overlap in one process, so none may block it with a synchronous call.
  */
 import assert from "node:assert/strict";
@@ -27,7 +27,7 @@ import { checkNpmEtcd3 } from "./npm-etcd3.ts";
 import { compareEtcdctl } from "./own-etcdctl.ts";
 import { checkPatroni } from "./patroni.ts";
 
-/** `--etcdctl` names the release that ours is compared with, and `--seed` and `--lines` select the generated command lines. */
+/** Default options. `--etcdctl` is the Go etcdctl to compare ours with; `--seed` and `--lines` select the generated command lines. */
 const defaults = { exec: bin("etcd"), etcdctl: "etcdctl", "with-perf": false, cuts: 100, seed: 1, lines: 400 };
 type Settings = OptionValues<typeof defaults>;
 
@@ -46,7 +46,7 @@ export const main = defineSuite({
   },
 });
 
-/** Our etcdctl against the real one. These checks need CPU time, so they run one after another, in one lane. */
+/** Returns the checks that compare our etcdctl with Go's. They are CPU-intensive, so they share a lane and run sequentially. */
 function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings): Check[] {
   const checks: Check[] = [
     {
@@ -95,7 +95,7 @@ function ownEtcdctlChecks({ exec: binary, etcdctl: real, seed, lines }: Settings
   return checks.map((check) => ({ ...check, lane: "own etcdctl" }));
 }
 
-/** The real etcdctl, on our server and on the real etcd. */
+/** Returns the checks that run Go's etcdctl against both etcd-ts and Go etcd. */
 function etcdctlChecks({ exec: binary, "with-perf": withPerf }: Settings): Check[] {
   const onBoth = (show: (server: ServerProcess) => Promise<Shown[]>) =>
     compare(withServer(binary, show), withServer("etcd", show));
@@ -141,7 +141,7 @@ function libraryChecks({ exec: binary, cuts }: Settings): Check[] {
   ];
 }
 
-/** Returns the result of `use` on a new server that also serves API 2, and throws if the server did not survive it. */
+/** Returns the result of `use` on a new server that also serves API 2, and throws if the server exited meanwhile. */
 async function withServer<T>(binary: string, use: (server: ServerProcess) => Promise<T>): Promise<T> {
   const server = await ServerProcess.start({ binary, flags: ["--enable-v2", "--log-level", "info"] });
   const result = await use(server);
@@ -167,7 +167,7 @@ function expectSame(ours: readonly Shown[], wanted: readonly Shown[]): string {
   return `${ours.length} calls compared`;
 }
 
-/** The clusters run one after the other, because they need the same ports to get the same IDs. */
+/** Compares etcdctl's output on an etcd-ts cluster and a Go etcd cluster. They run in turn on the same ports, to get the same IDs. */
 async function compareClusters(binary: string): Promise<string> {
   const places = await placesForCluster();
   return expectSame(await showCluster(binary, places), await showCluster("etcd", places));

@@ -11,7 +11,7 @@ interface Named {
   readonly name: string;
 }
 
-/** Reads one JSON file. A document without a name gets that of the file. */
+/** Reads one JSON file. A document without a `name` is named after the file. */
 export function readDocument<Document extends Named>(file: string): Document {
   return { name: basename(file, ".json"), ...JSON.parse(readFileSync(file, "utf8")) };
 }
@@ -29,7 +29,7 @@ export function readCollection<Document extends Named>(path: string): Document[]
   return lines.map((line) => JSON.parse(line));
 }
 
-/** Adds a document, or replaces the one of the same name. A new collection is compressed. */
+/** Adds a document, or replaces the one of the same name. A new collection is created as `PATH.jsonl.gz`. */
 export function saveDocument<Document extends Named>(path: string, document: Document): void {
   if (existsSync(path)) return writeFileSync(join(path, `${document.name}.json`), lineOf(document));
 

@@ -6,14 +6,14 @@ export interface HttpRequest {
   readonly method: string;
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Sent in chunked encoding unless the headers have a `Content-Length`. */
+  /** The request body. It is sent in chunked encoding unless the headers have a `Content-Length`. */
   readonly body?: string | undefined;
   readonly agent?: Agent;
 }
 
 /** A request and as much of its response as has arrived. */
 export class Exchange {
-  /** Zero until the headers arrive. */
+  /** The HTTP status code, or zero until the headers arrive. */
   status = 0;
   headers: IncomingHttpHeaders = {};
   /** The body so far. A reader may remove what it has consumed. */
@@ -22,7 +22,7 @@ export class Exchange {
   receivedAtMs = Date.now();
   /** Whether the response arrived in full. */
   isComplete = false;
-  /** Whether nothing more can arrive. */
+  /** Whether the exchange is over, because the response ended or the connection failed or was closed. */
   isEnded = false;
   #isCanceled = false;
   readonly #request: ClientRequest;

@@ -1,4 +1,4 @@
-/** JSON values, which recordings consist of. */
+/** Types and helpers for the JSON values in recordings. */
 
 /** A JSON value, or `undefined` for an absent one. */
 export type Json = undefined | null | boolean | number | string | Json[] | JsonObject;
@@ -29,7 +29,7 @@ export function mapFields<From, To>(
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value, key)]));
 }
 
-/** Returns a deep copy with the replacements of `replace`, which returns `undefined` to keep a value and visit its children. */
+/** Returns a deep copy with each value replaced by `replace(value)`. If that is `undefined`, keeps the value and visits its children. */
 export function rewrite(value: Json, replace: (value: Json) => Json): Json {
   const replacement = replace(value);
   if (replacement !== undefined) return replacement;

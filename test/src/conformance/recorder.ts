@@ -19,7 +19,7 @@ export async function show([setName, name = ""]: readonly string[]): Promise<num
     const lines = steps.map((step) => JSON.stringify(step));
     const text = `${JSON.stringify(head).slice(0, -1)},"steps":[\n${lines.join(",\n")}\n]}\n`;
 
-    // The caller exits at once, which would truncate output to a pipe.
+    // Wait for the write to finish, because the caller exits at once, which would truncate output to a pipe.
     await new Promise((resolve) => process.stdout.write(text, resolve));
     return 0;
   } catch (error) {

@@ -1,4 +1,4 @@
-/** Where the recordings are, and where this server deliberately differs from them. */
+/** Locates the recordings, and amends the responses in which etcd-ts deliberately differs from them. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -11,7 +11,7 @@ export const testdata: string = fileURLToPath(new URL("../../src/conformance/tes
 /** Tags that are skipped by default: bugs of etcd 3.4, and scenarios that need a specially configured server. */
 export const skippedTags: readonly string[] = ["quirk", "needs:progress-1s"];
 
-/** In this scenario, etcd 3.4 reports a learner as a voter after its URLs are updated. */
+/** Name of a scenario that gets the `quirk` tag when read. In it, etcd 3.4 reports a learner as a voter after a URL update. */
 const untaggedQuirk = "gw-cluster";
 
 /** Returns the folder of the v3 recordings. */
@@ -24,7 +24,7 @@ export function httpFolder(): string {
   return process.env["ETCD_TS_CONFORMANCE_HTTP"] || join(testdata, "http");
 }
 
-/** Returns the v3 scenarios as this server must pass them: where etcd 3.4 lacks an authorization check, with the responses of 3.7.1. */
+/** Returns the v3 scenarios that etcd-ts must pass. Where etcd 3.4 lacks an authorization check, they expect 3.7.1's response. */
 export function readAmendedScenarios(folder: string): GrpcScenario[] {
   const file = join(testdata, "responses-of-3.7.json");
   const amendments: Record<string, Record<number, Json>> = JSON.parse(readFileSync(file, "utf8"));

@@ -1,4 +1,4 @@
-/** Divides the recordings into checks of a suite. Each check has its own servers, so that their waiting overlaps. */
+/** Divides the recordings into checks of a suite. Each check has its own servers, so that the checks can run concurrently. */
 import type { Check, CheckContext } from "../harness/index.ts";
 import { replayGrpc } from "./grpc/play.ts";
 import { type GrpcScenario, readGrpcScenarios } from "./grpc/scenario.ts";
@@ -11,15 +11,15 @@ import { describeResult, type StepResult } from "./step-result.ts";
 
 /** The scenarios to replay, the server, and how to compare. */
 export interface ReplayOptions {
-  /** Another program, which must match the recordings without amendments. Default: this project's server. */
+  /** Path of another server binary to test, which must match the recordings without amendments. Default: etcd-ts. */
   readonly binary?: string | undefined;
-  /** Returns additional flags. It is called once per server. */
+  /** Returns additional server flags. It is called once per server. */
   readonly flags?: () => Promise<readonly string[]>;
   /** Selects scenarios by name. Default: all. */
   readonly includes?: (name: string) => boolean;
   readonly skipTags?: readonly string[];
   readonly isStrict?: boolean;
-  /** Accepts a step that differs from its recording. Such steps are counted in the output. */
+  /** Returns whether a step's difference from its recording is acceptable. Accepted steps are counted in the output, but do not fail. */
   readonly isExpectedDifference?: (result: StepResult) => boolean;
 }
 
@@ -64,7 +64,7 @@ function withPredecessors(selected: readonly HttpRecording[], all: readonly Http
   return all.filter(({ scenario }) => names.has(scenario.name));
 }
 
-/** Returns one check for the scripted scenarios and one for the generated ones, unless it would be empty. */
+/** Returns one check for the scripted scenarios and one for the generated ones. A check without scenarios is omitted. */
 function checksOf<Item>(
   items: readonly Item[],
   {
@@ -106,7 +106,7 @@ async function* replayHttpGroup(
   const start = async (more: readonly string[]) =>
     startHttpServer(dialect, { binary, flags: [...((await flags?.()) ?? []), ...more] });
 
-  // An isolated scenario may end its server, for example by removing the only member.
+  // An isolated scenario may make its server exit, for example by removing the only member.
   for (const recording of recordings.filter(({ scenario }) => scenario.isolated)) {
     await using target = await start(scenarioFlags(recording.scenario, dialect));
     yield await replayHttp(recording, { target, isStrict });

@@ -18,7 +18,7 @@ const replay = defineSuite({
     const unknown = positionals.find((name) => !setNames.includes(name));
     if (unknown !== undefined) throw new Error(`"${unknown}" is not one of show, record, ${setNames.join(", ")}`);
 
-    // Another program speaks only its own dialect.
+    // A binary given with `--exec` implements only one HTTP dialect, so by default only the gRPC recordings are replayed on it.
     const binary = options.exec || undefined;
     const defaultSets = binary === undefined ? setNames : ["grpc"];
     const sets = positionals.length > 0 ? positionals : defaultSets;

@@ -11,7 +11,7 @@ import { pause } from "./wait-until.ts";
 
 /** The program to start, and its additional flags. */
 export interface Launch {
-  /** Default: this project's server, with `--compat` for the recorded release. */
+  /** Path of the server binary. Default: etcd-ts, with `--compat` for the recorded release. */
   readonly binary?: string | undefined;
   readonly flags?: readonly string[] | undefined;
 }
@@ -79,7 +79,7 @@ export async function startHttpServer(
   throw new Error(`${binary ?? "etcd"} did not start: ${program.output}`);
 }
 
-/** Returns the flags that a scenario needs. Its `args` are words, which may be quoted. */
+/** Returns the server flags that a scenario needs in a dialect: its `args` split at unquoted whitespace, with the quotes removed. */
 export function scenarioFlags({ args }: HttpScenario, dialect: Dialect): string[] {
   const words = args?.[dialect]?.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? [];
   return words.map((word) => word.replace(/(["'])(.*?)\1/g, "$2"));

@@ -1,12 +1,12 @@
-/** The result that both replayers report. */
+/** The result of a replayed step, shared by the gRPC and HTTP replayers. */
 
 /** The comparison of one step with its recording. */
 export interface StepResult {
   readonly scenario: string;
-  /** The position in the scenario, from 1. */
+  /** The step's position in the scenario, counted from 1. */
   readonly step: number;
   readonly request: string;
-  /** Empty if the response matches. Each starts with the path of a value, followed by a colon. */
+  /** The differences from the recording, if any. Each starts with the path of a value, followed by a colon. */
   readonly differences: readonly string[];
 }
 

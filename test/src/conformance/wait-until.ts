@@ -1,9 +1,9 @@
-/** Waiting for a response that may never come. A timeout is a result here, because recordings also contain silence. */
+/** Helpers that wait for a response. A timeout is not an error, because a recording may expect that nothing arrives. */
 import { setImmediate as afterPendingInput, setTimeout as sleep } from "node:timers/promises";
 
 const pollIntervalMs = 5;
 
-/** Sleeps, then processes the input that has arrived. In a busy process, a timer would otherwise overtake that input. */
+/** Sleeps, then lets the event loop handle pending I/O. In a busy process, the timer could fire before data that has arrived is read. */
 export async function pause(durationMs: number): Promise<void> {
   await sleep(durationMs);
   await afterPendingInput();

@@ -1,4 +1,4 @@
-/** Systems from PyPI that coordinate through etcd. Each function gets the system's virtual environment, and throws if it misbehaves. */
+/** Checks of PyPI systems that coordinate through etcd. Each check gets the path of the system's virtualenv, and throws on failure. */
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ function sitePackagesOf(installed: string): string {
   return join(installed, "lib", python, "site-packages");
 }
 
-/** Checks that Dynamo's router follows workers that start and die, also after etcd has restarted. */
+/** Checks that Dynamo's router discovers new workers and drops killed ones, also after etcd has restarted. */
 export async function checkDynamo(stage: Stage, installed: string): Promise<void> {
   await stage.disableAuth();
   const env = {
@@ -61,7 +61,7 @@ export async function checkVineyard(stage: Stage, installed: string): Promise<vo
   for (const port of await freePorts(2)) {
     const socket = join(stage.folder, `${port}.sock`);
     const { output } = stage.start(daemon, [...flags, `--socket=${socket}`, `--rpc_socket_port=${port}`]);
-    // The socket exists before the daemon has registered, and two that register at once can crash.
+    // Wait for the log line, because the socket exists before the daemon has registered. Daemons that register at once can crash.
     await until("the daemon listens", () => output().includes("for RPC"));
     sockets.push(socket);
   }

@@ -1,4 +1,4 @@
-/** Servers that keep their configuration or data in etcd. Each function gets the server's installation, and throws if it misbehaves. */
+/** Checks of servers that keep their configuration or data in etcd. Each check gets the installation folder, and throws on failure. */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
 import { join } from "node:path";
@@ -42,7 +42,7 @@ export async function checkTraefik(stage: Stage, installed: string): Promise<voi
   await responds("third", 200);
 }
 
-/** Checks that CoreDNS serves records from keys, and drops one whose lease has ended. */
+/** Checks that CoreDNS serves records from keys, and drops a record whose lease is revoked. */
 export async function checkCoreDns(stage: Stage, installed: string): Promise<void> {
   const [port] = await freePorts(1);
   const plugin = `etcd {\nendpoint http://${stage.endpoint}\ncredentials ${username} ${password}\n}`;

@@ -1,4 +1,4 @@
-/** The surroundings of one consumer: a member with authentication, a client of it, a working directory, and the consumer's processes. */
+/** The test fixture for one consumer: a member with authentication, a client, a working directory, and the consumer's processes. */
 import type { ChildProcess } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -70,7 +70,7 @@ export class Stage {
     return this.#server.endpoint;
   }
 
-  /** Opens the member to a consumer that runs without a login. */
+  /** Disables authentication, for a consumer that runs without a login. */
   async disableAuth(): Promise<void> {
     await this.client.call(services.Auth.AuthDisable, {});
   }

@@ -10,7 +10,7 @@ import type { LeaseClient } from "./lease-client.ts";
 import { keyValueOf, type Watcher } from "./watcher.ts";
 import type { Writer } from "./writer.ts";
 
-/** The clients' records that are kept across a crash. */
+/** The client-side state that is kept across server crashes, and checked after each restart. */
 export interface Memory {
   readonly writers: readonly Writer[];
   readonly watchers: readonly Watcher[];

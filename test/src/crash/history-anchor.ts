@@ -1,6 +1,6 @@
 /**
  * Checks that a crash does not change the history: the compacted revision never decreases, and the hash at one revision
- * is the same before and after, unless a compaction has removed part of it.
+ * is the same before and after, unless a compaction has removed part of the hashed history.
  */
 import type { EtcdClient } from "../harness/index.ts";
 
@@ -13,12 +13,12 @@ interface Anchor {
 /** Remembers a hash and the last acknowledged compaction. */
 export class HistoryAnchor {
   #anchor: Anchor | undefined;
-  /** The highest compaction that was acknowledged. */
+  /** The revision of the latest acknowledged compaction. */
   #compacted = 0;
   hashesCompared = 0;
   compactions = 0;
 
-  /** Hashes the content at a revision, to be compared after the crash. */
+  /** Records the result of HashKV at a revision, for `check` to compare after the crash. */
   async drop(client: EtcdClient, revision: number): Promise<void> {
     const { hash, compactRevision } = await client.call("Maintenance.HashKV", { revision });
     this.#anchor = { revision, hash: String(hash), compactRevision };
@@ -32,7 +32,7 @@ export class HistoryAnchor {
     this.compactions++;
   }
 
-  /** Compares with the server after a restart. */
+  /** Checks the recorded hash and compacted revision against a restarted server, and returns the violations. */
   async check(client: EtcdClient): Promise<string[]> {
     return [...(await this.#checkHash(client)), ...(await this.#checkCompaction(client))];
   }

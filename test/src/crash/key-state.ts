@@ -3,7 +3,7 @@
  * response, so it knows their state exactly, except for at most one operation whose response was lost in a crash.
  */
 
-/** One key's content; absent keys have no entry. */
+/** The value, revisions and version of an existing key. */
 export interface KeyValue {
   readonly value: string;
   readonly createRevision: number;
@@ -17,7 +17,7 @@ export interface Effect {
   readonly value: string | undefined;
 }
 
-/** An acknowledged operation, all of whose effects happened at this revision. */
+/** An acknowledged operation, all of whose effects happened at `revision`. */
 export interface Acknowledged {
   readonly revision: number;
   readonly effects: readonly Effect[];

@@ -57,7 +57,7 @@ export class LeaseClient {
     this.#inDoubt = undefined;
   }
 
-  /** Compares the server's list with what was acknowledged. */
+  /** Compares the server's leases with the acknowledged grants and revocations, and returns the violations. */
   async check(client: EtcdClient): Promise<string[]> {
     const response = await client.call("Lease.LeaseLeases", {});
     const listed = new Set<string>(response.leases.map((lease: Message) => lease.ID));
@@ -74,7 +74,7 @@ export class LeaseClient {
     ];
   }
 
-  /** Waits until the short leases have expired and their keys are deleted. */
+  /** Waits until the keys of the short leases are deleted. Returns a violation if any remain after `timeoutMs`. */
   async checkExpiry(client: EtcdClient, timeoutMs: number): Promise<string[]> {
     const deadline = performance.now() + timeoutMs;
     const request = { key: Buffer.from("short/"), rangeEnd: Buffer.from("short0"), countOnly: true };

@@ -58,7 +58,7 @@ class CrashRun {
     };
   }
 
-  /** Returns a summary. Throws at the first cycle that fails, and keeps a copy of the data directory. */
+  /** Runs all cycles and returns a summary. Throws at the first cycle that fails, and keeps a copy of the data directory. */
   async run(print: (line: string) => void): Promise<string> {
     const { cycles, dataDir } = this.#plan;
     const [client = 0, peer = 0] = await freePorts(2);
@@ -120,10 +120,10 @@ class CrashRun {
       ...writers.map((writer, index) => writer.run(clientOf(index), stopped)),
       leases.run(clientOf(0), stopped),
     ]);
-    // The failure is awaited later, and must not count as unhandled until then.
+    // `work` is awaited below. Until then, its rejection must not count as unhandled.
     work.catch(() => {});
 
-    // On a slow machine, every kill could come before the first response, and there would be nothing to lose.
+    // Wait for the run's first acknowledged write. On a slow machine, every kill could otherwise precede it, and test nothing.
     const hasWritten = async () => writers.some(({ acknowledged }) => acknowledged.length > 0) || undefined;
     if (this.#counts.writes === 0) await Promise.race([eventually("a write is acknowledged", hasWritten), work]);
 
@@ -137,7 +137,7 @@ class CrashRun {
     this.#counts.writes += writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0);
   }
 
-  /** Records a hash, then sometimes compacts. It may return early, so that the kill interrupts the compaction. */
+  /** Sometimes records a hash, and sometimes compacts. May return before the compaction finishes, so that the kill interrupts it. */
   async #maybeCompact(client: EtcdClient): Promise<void> {
     const { watchers, anchor } = this.#memory;
     const seen = Math.min(...watchers.map((watcher) => watcher.revision));

@@ -1,7 +1,7 @@
 /**
  * A watcher of the whole key space that survives crashes: it resumes one revision after the last it has seen, and
  * rebuilds the store from events alone. Every revision writes at least one key, so the revisions it sees must follow
- * each other without a gap, without a repetition, and never in two pieces.
+ * each other without a gap, without a repetition, and never split across responses.
  */
 import type { EtcdClient, Message, Stream } from "../harness/index.ts";
 import type { Effect, KeyValue } from "./key-state.ts";
@@ -13,7 +13,7 @@ export class Watcher {
   readonly #name: string;
   #stream: Stream | undefined;
   readonly store = new Map<string, KeyValue>();
-  /** Effects of each revision that no check has looked at yet. */
+  /** Map from each revision received since the last check to its effects. */
   readonly history = new Map<number, Effect[]>();
   readonly #lastSequence = new Map<string, number>();
   /** The violations found in the events so far. */
@@ -119,7 +119,7 @@ export class Watcher {
   }
 }
 
-/** The harness's view of a KeyValue message. */
+/** Converts a gRPC KeyValue message to this suite's `KeyValue`, with a string value and numeric revisions. */
 export function keyValueOf(kv: Message): KeyValue {
   return {
     value: kv.value.toString(),

@@ -45,7 +45,7 @@ export class Writer {
     }
   }
 
-  /** Resolves the in-doubt operation from the stored content. Reports a violation if that is neither the state before it nor after it. */
+  /** Resolves the in-doubt operation from the stored content. Returns a violation unless the operation took effect fully or not at all. */
   reconcile(stored: ReadonlyMap<string, string>): string[] {
     const after = this.#inDoubt === undefined ? this.#values : applied(this.#values, this.#inDoubt);
     const isBefore = sameValues(stored, this.#values);
@@ -96,7 +96,7 @@ export class Writer {
     return `${this.name}/${this.#random.below(keysOfWriter)}`;
   }
 
-  /** Some values are large, so that a crash can fall into the middle of a record. */
+  /** Returns a value that was never used before. Some are large, so that a crash can interrupt the write of a WAL record. */
   #freshValue(): string {
     this.#sequence++;
     const padding = this.#random.below(20) === 0 ? 20_000 : this.#random.below(200);

@@ -2,7 +2,7 @@
 import { after } from "node:test";
 import { bin, Program } from "../harness/index.ts";
 
-// A test that has timed out never disposes of its commands.
+// Every command started so far. The `after` hook kills them, because a test that times out never disposes of its commands.
 const started: CtlProcess[] = [];
 after(() => {
   for (const one of started) one[Symbol.dispose]();

@@ -5,10 +5,10 @@ import { runInProcess } from "@etcd-ts/ctl/testing";
 import { prefixEnd } from "@etcd-ts/proto";
 import { type ServerOptions, ServerProcess } from "../harness/index.ts";
 
-/** A running server, and ways to use it. */
+/** A running server, with a client and helpers that run `etcdctl` against it. */
 export type DataServer = Awaited<ReturnType<typeof startDataServer>>;
 
-/** Starts a server. Command lines are split at spaces; `ctl` also requires exit code 0, and returns the output. */
+/** Starts a server. Its `run` and `ctl` run an etcdctl command line, split at spaces. `ctl` asserts exit code 0 and returns stdout. */
 export async function startDataServer(options: ServerOptions) {
   const server = await ServerProcess.start(options);
   const client = new EtcdClient({ endpoints: server.endpoint });

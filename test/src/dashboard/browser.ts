@@ -10,7 +10,7 @@ import { type Browser, type BrowserContextOptions, chromium, type Locator, type 
 const programs = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /** The timeout for an element to appear on a page. */
 const patienceMs = 20_000;
-/** The browser logs this error for members that were killed on purpose. */
+/** Pattern of the console error to ignore. The browser logs it for requests to members that a test killed on purpose. */
 const expected = /Failed to load resource/;
 
 /** A browser page and its errors so far. */
@@ -31,7 +31,7 @@ export function openBrowser(executablePath: string): Promise<Browser> {
   return chromium.launch({ executablePath, args });
 }
 
-/** Opens an address in a profile of its own. */
+/** Opens a URL in a new browser context, and starts recording the page's errors. */
 export async function openPage(
   browser: Browser,
   url: string,
@@ -53,7 +53,7 @@ export async function openPage(
   return { page, problems };
 }
 
-/** Checks that nothing went wrong in a page, and closes its profile. */
+/** Asserts that the page recorded no errors, and closes its browser context. */
 export async function closePage({ page, problems }: WatchedPage): Promise<void> {
   assert.deepEqual(problems, []);
   await page.context().close();

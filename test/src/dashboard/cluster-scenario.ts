@@ -60,7 +60,7 @@ export const clusterScenario: Scenario = {
   },
 };
 
-/** Finds the earlier puts in another member's graphs, by moving the pointer over them. */
+/** Asserts that the request graph of `member` shows the earlier puts, by moving the pointer across the graph and reading its legend. */
 async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();

@@ -37,7 +37,7 @@ export const foreignSiteScenario: Scenario = {
   },
 };
 
-/** Runs in the other site's page. Reports for each request whether the browser sent it and exposed the response. */
+/** Runs in the other site's page. Returns "sent" for each `fetch` that resolved, and "refused" for each that rejected. */
 async function attack({ api, key: stolen }: { api: string; key: string }): Promise<string[]> {
   const body = JSON.stringify({ key: stolen, value: stolen });
   const json = { "Content-Type": "application/json" };

@@ -1,4 +1,4 @@
-/** An operator examines three members from one of them, and then tries to log in after two have failed. */
+/** Scenario: an operator inspects three members in one member's dashboard, and sees the quorum loss after the other two are killed. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { type ClusterMember, eventually, type Message, ProcessCluster } from "../harness/index.ts";

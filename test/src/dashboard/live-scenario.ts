@@ -1,4 +1,4 @@
-/** The live views: changes below a prefix, leases, and locks with their queues. Also on a phone, behind a proxy, and with a read-only dashboard. */
+/** Scenario for the live views of changes, leases and locks. It uses a phone's viewport, a reverse proxy and a read-only dashboard. */
 import assert from "node:assert/strict";
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -61,7 +61,7 @@ async function showsLocks(page: Page, client: EtcdClient): Promise<void> {
   await page.getByRole("row").filter({ hasText: ids[1]! }).getByText(`job/${ids[1]}`).waitFor();
 }
 
-/** A proxy that serves the member below a path, and sends it a different Host header. */
+/** Creates a reverse proxy that serves the member below the path `prefix`, and rewrites the Host header. */
 function createProxy(prefix: string, port: number) {
   const server = createServer((incoming, outgoing) => {
     const path = incoming.url!.slice(prefix.length - 1);

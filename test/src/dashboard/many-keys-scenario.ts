@@ -11,11 +11,11 @@ import type { Scenario } from "./scenario.ts";
 const scrollSteps = 60;
 /** The maximum number of rendered rows: the visible ones, and a few above and below. */
 const rowsMax = 60;
-/** Maximum number of name requests per step: one for each gap that became visible, and one that was in flight. */
+/** Maximum number of requests for key names per scroll step: one for each unloaded range that became visible, and one in flight. */
 const loadsPerStepMax = 3;
-/** The keys to press in order; undefined means a turn of the mouse wheel. */
+/** The keyboard keys to press, in order; undefined means a turn of the mouse wheel. */
 const keys = [undefined, undefined, "PageDown", undefined, "End", undefined, "PageUp", "Home"];
-/** Runs in the page: resolves with the number of rows once the scrolled content is painted. */
+/** Script to run in the page. It resolves to the number of rendered rows once the scrolled content is painted. */
 const rowsInNextFrame = `new Promise((resolve) => requestAnimationFrame(() => setTimeout(resolve)))
   .then(() => document.querySelectorAll("[role=treeitem]").length)`;
 const putsPerTxn = 128;
@@ -31,7 +31,7 @@ export const manyKeysScenario: Scenario = {
     try {
       await fill(client, keyCount);
       for (const place of ["#keys/v3", "#keys/v3?prefix=flat"]) {
-        // Time is measured only after profiling is enabled, so enable it on a page of the same server, whose thread the next page reuses.
+        // CPU time counts only once profiling is on. Turn it on in another page of this server, whose thread the dashboard then reuses.
         const watched = await openPage(browser, `http://${server.endpoint}/version`);
         const { page } = watched;
         const time = await openThreadTime(page);

@@ -1,7 +1,7 @@
 /** The type of one scenario of the dashboard suite. */
 import type { Browser, Page } from "playwright-core";
 
-/** The browser, the server under test, and the size of the data. */
+/** The inputs of a scenario: the browser, the server binary under test, and the suite's options. */
 export interface ScenarioParts {
   readonly browser: Browser;
   readonly binary: string;

@@ -84,7 +84,7 @@ async function keepBusy(members: readonly ClusterMember[]): Promise<void> {
           : client.call("KV.Range", { key });
       }),
     );
-    // A member may briefly have no leader.
+    // Ignore failed calls, because a member may briefly have no leader.
     await Promise.allSettled(calls);
     await new Promise((resolve) => setTimeout(resolve, roundMs));
   }

@@ -1,4 +1,4 @@
-/** A full store, in dark mode and with the keyboard only: the page gives advice, shows the busiest clients, and finds a key by prefix. */
+/** Scenario with a full store, in dark mode: the page gives advice, lists slow requests, and lets the user open a key by keyboard. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";

@@ -1,4 +1,4 @@
-/** With authentication, the page requires a login and shows only what the user may see. A user with the root role manages other users there. */
+/** With authentication, the page requires a login and shows only what the user may see. The root user can manage users and roles. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";
@@ -72,7 +72,7 @@ async function checkV2(page: Page, endpoint: string): Promise<void> {
   await page.getByText("the v2 guest role may write").waitFor();
 }
 
-/** Makes a role that may read one prefix, and a user who has it. */
+/** Uses the page to create a role that may read one prefix, and a user with that role. */
 async function addReader(page: Page): Promise<void> {
   const dialog = page.getByRole("dialog");
   await page.getByRole("button", { name: "New role" }).click();

@@ -1,4 +1,4 @@
-/** The JSON gateway's WebSocket, used by pages of an allowed origin and of another one. */
+/** Scenario for the JSON gateway's WebSocket, opened by a page of an allowed origin and by a page of a foreign origin. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -7,7 +7,7 @@ import { enableAuth, ProcessCluster } from "../harness/index.ts";
 import { openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
-/** Watches and renews with a token, and checks that the token does not help another site. */
+/** Watches a key and renews a lease with an auth token. Checks that a foreign origin gets HTTP 403 even with that token. */
 export const webSocketScenario: Scenario = {
   title: "a page watches and renews a lease over WebSocket, and another website cannot",
   run: async ({ browser, binary }) => {
@@ -43,7 +43,7 @@ export const webSocketScenario: Scenario = {
   },
 };
 
-/** Runs in the page. Sends each request after the response to the previous one. */
+/** Runs in the page. Sends the requests one at a time. Resolves to the second response, or to "closed" if the socket closes first. */
 function secondResponse({ url, token, requests }: { url: string; token: string; requests: object[] }): Promise<string> {
   const socket = new WebSocket(url, ["Bearer", token]);
   const sendNext = () => requests.length > 0 && socket.send(JSON.stringify(requests.shift()));

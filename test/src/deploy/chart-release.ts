@@ -1,4 +1,4 @@
-/** One Helm release in a real kube-apiserver, with its pods, and the expectations that the chart's scenarios share. */
+/** One Helm release in a real kube-apiserver, with its pods, and the assertions that the chart's scenarios share. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import type { ApiServer } from "../kubernetes/index.ts";
@@ -40,7 +40,7 @@ export class ChartRelease {
     }
   }
 
-  /** Installs the release, or upgrades it with `--reuse-values`. Starts and deletes no pod. */
+  /** Installs the release, or upgrades it with `--reuse-values`. Does not start or delete pods. */
   async helm(values: string, chart = chartDir): Promise<void> {
     const upgrade = ["helm", "upgrade", "--install", "--reuse-values", "etcd", chart, "-n", this.#namespace];
     await output([...upgrade, "--set", addresses, "--set", values], {
@@ -93,7 +93,7 @@ export class ChartRelease {
     return (await this.pods.etcdctl(0, "member", "list")).match(/^\w+/gm)!.sort();
   }
 
-  /** Writes through pod 0 while `change` runs, and checks after each write that a majority of the voters runs. Returns the keys. */
+  /** Writes through pod 0 while `change` runs, and returns the keys written. Checks after each write that a quorum is running. */
   async whileWriting(change: () => Promise<void>): Promise<string[]> {
     const written: string[] = [];
     let isChanging = true;

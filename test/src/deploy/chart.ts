@@ -11,10 +11,10 @@ import { ChartRelease, chartDir } from "./chart-release.ts";
 import { until } from "./local-pods.ts";
 import { imagePath, output } from "./programs.ts";
 
-/** Release 1.0.0. The long hash gives it a build directory of its own, because the upgrade suite may run at the same time. */
+/** Release 1.0.0, from which the chart is upgraded. The upgrade suite uses the same hash, and so the same cached build directory. */
 const firstChart = { commit: "0fb3d1fb", hasAuth: true, isStoreMigrated: false };
 
-/** The API server and the S3 server of a scenario. */
+/** A scenario's environment: the URL of an S3 server, and a function that runs code with a Helm release in a new namespace. */
 interface Stage {
   readonly s3Url: string;
   release<Result>(namespace: string, use: (release: ChartRelease) => Promise<Result>): Promise<Result>;
@@ -101,7 +101,7 @@ async function scale(release: ChartRelease): Promise<string[]> {
     await release.helm("replicas=3");
     assert.deepEqual(await Promise.all([pods.delete(3), pods.delete(4)]), [0, 0]);
     await release.expectVoters(3);
-    // Pod 3 still has the data of the member that was removed. Then it is down during a scale-down.
+    // Pod 3 still has the data of the member that was removed. After it has rejoined, kill it and scale down while it is dead.
     await release.helm("replicas=4");
     await release.grow([3], 4);
     await pods.kill(3);
@@ -130,7 +130,7 @@ async function expectHealthy({ pods }: ChartRelease): Promise<string> {
   return until("doctor finds nothing", () => pods.etcdctl(0, "doctor", "--skip=fsync"));
 }
 
-/** A new pod is killed right after it was added as a learner, and its next start cannot reach the cluster. */
+/** Checks that a new pod still joins after being killed right after it became a learner, and again while the cluster is down. */
 async function joinAfterFailures(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await release.setSecret("root", { password: "old" });
@@ -160,7 +160,8 @@ async function scaleDownAfterNewPassword(release: ChartRelease): Promise<void> {
 }
 
 /**
- * Helm's values still specify one replica. After a full outage, pod 0 comes back first, and must not bootstrap a second
+ * Scales to three pods with `kubectl scale`, so Helm's values still specify one replica. After a full outage, pod 0 comes back
+ * first with an empty volume, and must not bootstrap a second
  * cluster.
  */
 async function loseVolumeAfterKubectlScale(release: ChartRelease): Promise<void> {
@@ -186,7 +187,7 @@ async function turnTlsOn(release: ChartRelease): Promise<void> {
   await expectHealthy(release);
 }
 
-/** Pod 1 has lost its volume. Pod 2 is down, and returns with its old data after the recovery. */
+/** Checks quorum recovery from pod 0, after pod 1 has lost its volume and pod 2 is down. Pod 2 later returns with its old data. */
 async function recoverQuorum(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await pods.kill(2);
@@ -241,7 +242,7 @@ async function upgradeInPlace(release: ChartRelease, hasTls: boolean): Promise<v
 
 async function loseEither(release: ChartRelease): Promise<void> {
   const { pods } = release;
-  // A shared folder, because rclone's S3 server ignores conditional writes.
+  // Keep the witness in a shared folder, because rclone's S3 server ignores conditional writes.
   const folder = join(pods.volumeOf(0), "../witness");
   mkdirSync(folder);
   await release.setSecret("credentials", s3Environment);

@@ -1,4 +1,4 @@
-/** The containers that installers run: kubeadm's and the chart's as their tools generate them, and that of Milvus's compose file. */
+/** Specs of the etcd containers that kubeadm, the Helm chart and Milvus's compose file run. kubeadm and Helm generate theirs here. */
 import { once } from "node:events";
 import { chownSync, copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:https";
@@ -10,17 +10,17 @@ import { makeCa, makeCert } from "../process/index.ts";
 import { chartDir } from "./chart-release.ts";
 import { type Environment, output } from "./programs.ts";
 
-/** A container on etcd's usual ports, which the caller replaces. */
+/** The settings of a container. They use etcd's default ports, which the caller replaces with free ones. */
 export interface ContainerSpec {
-  /** Replaces the image's entry point, as in Kubernetes. */
+  /** The command that replaces the image's entry point, as in Kubernetes. */
   readonly command?: readonly string[];
   readonly args: readonly string[];
   readonly env: Environment;
-  /** Each volume has the form `HOST_PATH:CONTAINER_PATH`. */
+  /** The volumes to mount, each in the form `HOST_PATH:CONTAINER_PATH`. */
   readonly volumes: readonly string[];
-  /** Replaces the user of the image. */
+  /** The user to run as, instead of the image's user. */
   readonly user?: string | undefined;
-  /** The variables with which `etcdctl` connects. */
+  /** The environment variables with which `etcdctl` connects. */
   readonly clientEnv: Environment;
 }
 
@@ -44,7 +44,7 @@ export async function milvusContainer({ dir }: Resources): Promise<ContainerSpec
 
 /** Returns kubeadm's static pod, with keys and a data directory that only root can read. */
 export async function kubeadmContainer({ dir }: Resources): Promise<ContainerSpec> {
-  // kubeadm refuses a loopback address, so this one is replaced in its manifest.
+  // kubeadm refuses a loopback address, so give it a placeholder and replace that with a loopback address in the generated manifest.
   const advertiseAddress = "192.0.2.1";
   const [kubernetesVersion] = /^v[\d.]+/.exec(await output(["kubeadm", "version", "-o", "short"]))!;
   const nodeRegistration = { name: "m", criSocket: `unix://${dir}/none.sock` };
@@ -74,7 +74,7 @@ export async function kubeadmContainer({ dir }: Resources): Promise<ContainerSpe
   return { command: spec.containers[0].command, args: [], env: {}, volumes: [`${dir}:${dir}`], clientEnv };
 }
 
-/** Returns the only pod of a release of the chart, without TLS. */
+/** Returns the container that the Helm chart renders for one replica without TLS. */
 export async function chartContainer(resources: Resources): Promise<ContainerSpec> {
   const render = ["helm", "template", "etcd", chartDir, "--show-only=templates/statefulset.yaml"];
   const manifest = await output([...render, "--set=replicas=1,tls.enabled=false"]);

@@ -10,11 +10,11 @@ import { workingTree } from "../upgrade/index.ts";
 import { type ContainerSpec, chartContainer, kubeadmContainer, milvusContainer } from "./container-specs.ts";
 import { type Environment, output, Service } from "./programs.ts";
 
-/** Needs no OCI runtime or cgroups. The containers share the host's network and process IDs. */
+/** The buildah isolation mode that needs no OCI runtime or cgroups. The containers share the host's network and process IDs. */
 const isolation = "--isolation=chroot";
 const installers = { kubeadm: kubeadmContainer, Milvus: milvusContainer, chart: chartContainer };
 
-/** Saves a snapshot and restores it with a copy of `etcdctl`, which must find and run `etcdutl` without Node on the PATH. */
+/** Script that saves a snapshot and restores it with a copy of `etcdctl`. The copy must run `etcdutl` without Node on the PATH. */
 const clientScript = `cd /tmp && cp /usr/local/bin/etcdctl . && etcdctl put a b && etcdctl snapshot save db &&
   ./etcdctl snapshot restore db --data-dir restored`;
 
@@ -31,7 +31,7 @@ export function containerChecks(fixture: SuiteContext["fixture"], rootfs: string
         lane: "containers",
         timeoutMs: 30 * 60_000,
         run: async (resources) => {
-          // As the manual says, files that belong to root need that user in the default image.
+          // As the manual says, the default image must be run as root (user 0) to use files that belong to root.
           const spec = { user: image === "default" ? "0" : undefined, ...(await specOf(resources)) };
           await checkContainer(await onFreePorts(spec), { buildah: await built(), image });
         },
@@ -40,7 +40,7 @@ export function containerChecks(fixture: SuiteContext["fixture"], rootfs: string
   );
 }
 
-/** Returns the command that runs buildah on the storage with the images. */
+/** Builds both images. Returns the buildah command with the flags that select the storage that holds them. */
 async function buildImages({ dir, defer }: Resources, rootfs: string): Promise<string[]> {
   assert.ok(rootfs !== "", "--rootfs must name a folder from `debootstrap --variant=minbase bookworm FOLDER`");
   const storage = [`--root=${dir}/storage`, `--runroot=${dir}/run`, "--storage-opt=overlay.skip_mount_home=true"];
@@ -56,7 +56,7 @@ async function buildImages({ dir, defer }: Resources, rootfs: string): Promise<s
   await run("copy", "base", rootfs, "/");
   await run("config", "--env=PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "base");
   await run("commit", "base", "docker.io/library/debian:bookworm-slim");
-  // From an archive, the build stage only moves files.
+  // Debian can stand in for the Node image, because the build stage only moves files when it builds from a release archive.
   await run("tag", "docker.io/library/debian:bookworm-slim", "docker.io/library/node:26-bookworm");
 
   const build = ["build", "--pull-never", isolation, "--file=deploy/docker/Dockerfile"];

@@ -1,4 +1,4 @@
-/** Runs the Dockerfile's instructions and entry point without a container engine. Each stage is a directory that stands for its root. */
+/** Runs the Dockerfile's instructions and entry point without a container engine. A directory stands in for each stage's file system. */
 import assert from "node:assert/strict";
 import { chmodSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -7,9 +7,9 @@ import { workingTree } from "../upgrade/index.ts";
 import { deployDir, output, Service } from "./programs.ts";
 
 const isRoot = process.getuid?.() === 0;
-/** OpenShift ignores the image's user, and assigns a uid like this one. */
+/** A uid like the arbitrary one that OpenShift assigns in place of the image's user. */
 const arbitraryUid = 1_000_650_000;
-/** Makes any Node need libatomic, as the builds from nodejs.org do since Node 25. The image's base does not have it. */
+/** Environment that makes any Node load libatomic, which nodejs.org builds need since Node 25. The base image lacks the library. */
 const needsLibatomic = { LD_PRELOAD: "libatomic.so.1" };
 
 /** The result of a stage: its root directory and the settings for running it. */

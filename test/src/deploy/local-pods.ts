@@ -10,7 +10,7 @@ import { eventually, freePorts, type Message } from "../harness/index.ts";
 import type { ApiServer } from "../kubernetes/index.ts";
 import { type Environment, imagePath, output, Service } from "./programs.ts";
 
-/** Returns the loopback address of a pod; `{ordinal}` stays a placeholder. */
+/** Returns the loopback address of a pod. Pass the string `{ordinal}` to get an address template. */
 export const addressOf = (ordinal: number | string) => `127.0.0.1${ordinal}`;
 
 /** How long a change of the cluster may take on a busy machine. */
@@ -48,7 +48,7 @@ export class LocalPods {
     this.#ports = parts.ports;
   }
 
-  /** Starts no pod. `dir` holds the API server's `ca.pem`, and gets the volumes. */
+  /** Creates an instance without starting pods. `dir` must contain the API server's `ca.pem`; the volumes are created below `dir`. */
   static async open(api: ApiServer, { dir, namespace }: { dir: string; namespace: string }): Promise<LocalPods> {
     mkdirSync(join(dir, namespace));
     copyFileSync(join(dir, "ca.pem"), join(dir, namespace, "ca.crt"));
@@ -101,7 +101,7 @@ export class LocalPods {
     }
   }
 
-  /** Changes the size as `kubectl scale` does, without Helm. Starts and deletes no pod. */
+  /** Changes the size as `kubectl scale` does, without Helm. Does not start or delete pods. */
   async scale(replicas: number): Promise<void> {
     const path = `${this.#statefulSetPath}/scale`;
     const { body } = await this.#api.request({ path });
@@ -198,7 +198,7 @@ async function keepRunning(pod: Pod, words: readonly string[]): Promise<void> {
   }
 }
 
-/** Replaces a file atomically, as the kubelet does: running pods read it. */
+/** Replaces a file atomically, as the kubelet does, because running pods may be reading it. */
 function replaceFile(path: string, content: string): void {
   writeFileSync(`${path}.new`, content);
   renameSync(`${path}.new`, path);

@@ -1,5 +1,5 @@
 /**
- * Runs the members of the compose file as local processes, with a replica of them and a journal server. Scrapes all with a real
+ * Runs the members of the compose file as local processes, plus a replica cluster and a journal server. Scrapes all with a real
  * Prometheus, and runs every query of `deploy/`.
  */
 import assert from "node:assert/strict";
@@ -54,7 +54,7 @@ export async function checkMonitoring(dir: string): Promise<void> {
   }
 }
 
-/** Starts Prometheus with the alert rules. `jobs` has the targets of each job. */
+/** Starts Prometheus with the alert rules. `jobs` maps each job name to its scrape targets. */
 function startPrometheus(dir: string, { port, jobs }: { port: number; jobs: Record<string, string[]> }): Service {
   const config = {
     global: { scrape_interval: "1s" },

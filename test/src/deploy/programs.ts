@@ -49,7 +49,7 @@ export class Service {
     });
   }
 
-  /** The end of what the program has printed. */
+  /** The last 6,000 characters of the program's output. */
   get log(): string {
     return this.#program.output;
   }

@@ -11,7 +11,7 @@ import { checkMonitoring } from "./monitoring.ts";
 import { checkReproducible } from "./reproducible.ts";
 import { checkSystemdUnit } from "./systemd.ts";
 
-/** For the checks that build a release or start dozens of pods. */
+/** Timeout of the slow checks, which build a release or start dozens of pods. */
 const timeoutMs = 30 * 60_000;
 
 const chartScenarios = Object.entries(chartChecks).map(

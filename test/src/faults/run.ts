@@ -14,7 +14,7 @@ const workload = fileURLToPath(
 );
 const calls = ["pwrite64", "pwritev", "writev", "write", "fdatasync", "fsync", "rename"];
 const errors = ["EIO", "ENOSPC"];
-/** strace counts the calls of each thread, so all background work runs on one. */
+/** Environment that limits libuv's thread pool to one thread, because strace counts the calls for fault injection per thread. */
 const env = { ...process.env, UV_THREADPOOL_SIZE: "1" };
 
 interface Ended {
@@ -80,7 +80,7 @@ async function tryFault(template: string, fault?: string): Promise<string[]> {
   return trace;
 }
 
-/** Returns one fault for each call in a trace and each error. */
+/** Returns an strace `inject=` value for each combination of a system call in the trace and an entry of `errors`. */
 function faultsOf(trace: readonly string[]): string[] {
   return calls.flatMap((call) => {
     const threads = trace.filter((line) => line.includes(` ${call}(`)).map((line) => line.split(" ")[0]);
@@ -114,7 +114,7 @@ async function tryServer(binary: string, { dataDir, fault }: { dataDir: string; 
   assert.ok(Number(count) >= acknowledged, `${fault}: ${count} of ${acknowledged} puts are left`);
 }
 
-/** Creates a store, and returns it with every `every`th fault of the workload, and all faults of `fdatasync`. */
+/** Creates a template store. Returns its path and the faults to inject: one in `every` of the workload's, plus all of `fdatasync`. */
 async function planFaults(dir: string, every: number): Promise<{ template: string; faults: string[] }> {
   const template = join(realpathSync(dir), "store");
   assert.equal((await run([process.execPath, workload, template, "check"])).code, 0);
@@ -138,7 +138,7 @@ async function tryFaults(template: string, faults: readonly string[]): Promise<s
   return summary;
 }
 
-/** Runs the suite with every `--every`th fault, and returns the exit code. */
+/** Runs the faults suite, and returns the exit code. `--every N` injects only every Nth fault. */
 export const main = defineSuite({
   name: "faults",
   options: { every: 1 },

@@ -1,5 +1,5 @@
 /**
- * The evidence of one run of a suite: its own output in `output.log`, and a folder for each check with a log for each program.
+ * The logs of one run of a suite: the suite's own output in `output.log`, and a folder for each check with a log for each program.
  * Everything is written as it arrives, so it survives however the run ends.
  */
 import { appendFileSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
 import type { Program } from "./program.ts";
 
-/** A longer log is rotated to `NAME.1`, which replaces the previous one. */
+/** Size in bytes at which a log is rotated to `NAME.1`, replacing any earlier file of that name. */
 const logBytesMax = 16 * 1024 * 1024;
 
 const variable = "ETCD_TS_ARTIFACTS";
@@ -37,7 +37,7 @@ export class Artifacts {
     this.#restoreStreams = [process.stdout, process.stderr].map((stream) => copyWrites(stream, append));
   }
 
-  /** Logs the command line, output and exit of a program that has just been started, in the folder of its owner. */
+  /** Logs the command line, output and exit of a program that has just been started, in a folder named after `owner`. */
   record({ child }: Program, owner: string): void {
     if (this.#isClosed) return;
 
@@ -87,7 +87,7 @@ function copyWrites(stream: NodeJS.WriteStream, copy: (chunk: string | Uint8Arra
   };
 }
 
-/** Returns a member's name, or else the program's. */
+/** Returns the value of the command's `--name` flag, or else the program's file name. */
 function labelOf(command: readonly string[]): string {
   const nameAt = command.lastIndexOf("--name");
   return basename(command[nameAt < 0 ? 0 : nameAt + 1] ?? "");

@@ -1,6 +1,7 @@
 /**
- * The bystander's lease and the lock on it. A renewal goes to one member, and to the next whenever it is not acknowledged within an
- * eighth of the TTL. A loss is excused only if the TTL of the last acknowledged renewal has passed, and a renewal after it was late.
+ * The bystander's lease and the lock on it. A renewal that is not acknowledged is sent to the next member after an
+ * eighth of the TTL. Losing the lease is a violation, unless a full TTL has passed since the last acknowledged renewal and the
+ * bystander itself sent a later renewal late.
  */
 import { status } from "@grpc/grpc-js";
 import type { BystanderView, Contact } from "./bystander-view.ts";
@@ -31,9 +32,9 @@ export class BystanderLease {
   #held: Held | undefined;
   #isAcquiring = false;
   #contact: Contact | undefined;
-  /** When the oldest unacknowledged renewal was sent, on the view's clock. */
+  /** Time at which the oldest unacknowledged renewal was sent, on the `BystanderView.nowMs` clock. */
   #pendingSinceMs: number | undefined;
-  /** When the last renewal was sent, and when one was last late, in real time. */
+  /** Time at which the last renewal was sent. `#lateMs` is the last time that a renewal was late. Both use `performance.now()`. */
   #sentMs = 0;
   #lateMs = Number.NEGATIVE_INFINITY;
 
@@ -47,7 +48,7 @@ export class BystanderLease {
     return this.#held?.isLocked === true;
   }
 
-  /** Sends a renewal if one is due. */
+  /** Starts to acquire the lock if it is not held, and sends a renewal if one is due. */
   tick(): void {
     if (!this.isHeld) void this.#acquire();
     if (this.#held === undefined || this.#overdueMs < 0) return;
@@ -63,7 +64,7 @@ export class BystanderLease {
     stream.write({ ID: this.#held.id });
   }
 
-  /** Reads the lock's key. Resolves to false if no member responded. */
+  /** Reads the lock's key, and records the lock as lost if the key is gone. Resolves to false if no member responded. */
   async checkLock(): Promise<boolean> {
     const held = this.#held;
     if (held?.isLocked !== true) return true;
@@ -142,12 +143,12 @@ export class BystanderLease {
     this.#pendingSinceMs = undefined;
   }
 
-  /** Time since the next renewal became due; negative before. */
+  /** Time since the next renewal became due. It is negative if the renewal is not due yet. */
   get #overdueMs(): number {
     return performance.now() - this.#sentMs - this.#ttlMs / (this.#pendingSinceMs === undefined ? 4 : 8);
   }
 
-  /** Records a renewal as late once it is overdue by an eighth of the TTL. With less, it can still try three members within the TTL. */
+  /** Records a renewal as late once it is overdue by an eighth of the TTL. A shorter delay still leaves time to try three members. */
   #noteLateness(): void {
     if (this.#overdueMs > this.#ttlMs / 8) this.#lateMs = performance.now();
   }

@@ -9,7 +9,7 @@ import { eventually } from "./eventually.ts";
 
 const writeEveryMs = 250;
 const probeEveryMs = 1_000;
-/** Longer than a member takes to detect that it is unhealthy. */
+/** Timeout of a `/health` probe. It is longer than a member takes to detect that it is unhealthy. */
 const healthTimeoutMs = 10_000;
 const reachTimeoutMs = 2_000;
 /** The longest tolerated time without a successful write, or without a healthy member, whatever the faults. */
@@ -29,7 +29,7 @@ async function write(): Promise<void> {
   lastMs["acknowledged write"] = view.nowMs;
 }
 
-/** Resolves to the HTTP status, or to undefined without a response. */
+/** Fetches a URL and resolves to the HTTP status, or to undefined if the request fails or times out. */
 async function statusOf(url: string, timeoutMs: number): Promise<number | undefined> {
   try {
     const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) });
@@ -45,7 +45,7 @@ async function probe(contact: Contact): Promise<void> {
   probing.add(contact);
   const base = `http://${contact.endpoint}`;
   const health = statusOf(`${base}/health`, healthTimeoutMs);
-  // Stands for a client's keepalive ping: a member responds to it whenever its process runs.
+  // `/version` stands in for a client's keepalive ping, because a member responds to it whenever its process is running.
   if ((await statusOf(`${base}/version`, reachTimeoutMs)) === undefined) contact.health = "unreachable";
   else if (contact.health === "unreachable") contact.health = "unhealthy";
   const status = await health;
@@ -89,7 +89,7 @@ async function finish(): Promise<BystanderReport> {
   return { problems, excused, outageCount, pausedMs, slowestRenewalMs, renewalCount, eventCount };
 }
 
-// Loading `fetch` and connecting take long enough to make the first renewal late.
+// Probe before the lease is granted, because loading `fetch` and connecting take long enough to make the first renewal late.
 await Promise.all(view.contacts.map(probe));
 await eventually("the first write succeeds", () => write().then(() => written || undefined));
 for (const index of view.contacts.keys()) watches.push(new BystanderWatch(view, { index, revision: written - 1 }));

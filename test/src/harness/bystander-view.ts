@@ -3,7 +3,7 @@ import type { BystanderOptions } from "./bystander.ts";
 import { EtcdClient, type Message } from "./etcd-client.ts";
 import { isOutage } from "./outage.ts";
 
-/** Interval at which the bystander does whatever is due. */
+/** Interval at which the bystander advances its clock and checks its lease and watches. */
 export const tickMs = 50;
 const callTimeoutMs = 5_000;
 const linesMax = 100;
@@ -22,7 +22,7 @@ export class BystanderView {
   readonly excused: string[] = [];
   /** The current members; the list is never empty. */
   contacts: readonly Contact[] = [];
-  /** Requests and probes that failed while faults were expected. */
+  /** Number of requests and probes that failed while faults were expected. */
   outageCount = 0;
   readonly #startedMs = performance.now();
   #tickedMs = this.#startedMs;
@@ -38,23 +38,23 @@ export class BystanderView {
     return this.#ranMs + Math.min(performance.now() - this.#tickedMs, 2 * tickMs);
   }
 
-  /** Time that `nowMs` has left out, and in which no deadline of the bystander ran. */
+  /** Total time for which the bystander's thread was paused. `nowMs` excludes it, so it does not count towards deadlines. */
   get pausedMs(): number {
     return Math.max(0, performance.now() - this.#startedMs - this.nowMs);
   }
 
-  /** Keeps `nowMs` running; to be called every `tickMs`. */
+  /** Advances `nowMs`. It must be called every `tickMs`, because longer gaps count as pauses. */
   tick(): void {
     this.#ranMs = this.nowMs;
     this.#tickedMs = performance.now();
   }
 
-  /** Returns one of the bystander's keys. */
+  /** Returns the key `name` below the bystander's prefix. */
   key(name: string): Buffer {
     return Buffer.from(`${this.options.prefix ?? "bystander/"}${name}`);
   }
 
-  /** Replaces the members. Streams to a former member stay open until it ends them. */
+  /** Replaces `contacts` with the members at these endpoints. Streams to a former member stay open until that member closes them. */
   follow(endpoints: readonly string[]): void {
     this.contacts = endpoints.map((endpoint) => {
       const known = this.contacts.find((contact) => contact.endpoint === endpoint);
@@ -65,13 +65,13 @@ export class BystanderView {
     });
   }
 
-  /** Returns the member after this one, wrapping around to the first. */
+  /** Returns the member that follows `contact` in `contacts`, wrapping around to the first. */
   after(contact: Contact | undefined): Contact {
     const index = contact === undefined ? -1 : this.contacts.indexOf(contact);
     return this.contacts[(index + 1) % this.contacts.length]!;
   }
 
-  /** Calls a method, preferring a healthy member. On failure, resolves to undefined and records it, unless `handle` returns true. */
+  /** Calls an RPC, preferably on a healthy member. Resolves to undefined on an error, which is recorded unless `handle` returns true. */
   async call(method: string, request: Message, handle?: (error: Message) => boolean): Promise<Message> {
     const healthy = this.contacts.filter(({ health }) => health === "healthy");
     const choice = healthy.length > 0 ? healthy : this.contacts;
@@ -84,7 +84,7 @@ export class BystanderView {
     }
   }
 
-  /** Records a failed request as a refusal, unless it shows an outage and faults are expected. */
+  /** Records a failed request as a problem. If faults are expected and the error indicates an outage, only counts it in `outageCount`. */
   failed(what: string, error: Message): void {
     if (this.options.expectsFaults === true && isOutage(error)) this.outageCount++;
     else this.complain(`refusal: ${what}: ${String(error)}`);
@@ -95,7 +95,7 @@ export class BystanderView {
     record(this.problems, text);
   }
 
-  /** Records a loss that is not the cluster's fault. */
+  /** Records a lost lease, lock or event that is not the cluster's fault, and so is not a violation. */
   excuse(text: string): void {
     if (this.excused.length < linesMax) record(this.excused, text);
     else this.complain(`more than ${linesMax} excuses: ${text}`);

@@ -1,6 +1,6 @@
 /**
- * One watch of the bystander's counter. Every event must carry the key's next version. The watch prefers one member, moves on as a
- * client would when its stream ends or the member is unreachable, and returns when that member is healthy again.
+ * One watch of the bystander's counter. Every event must carry the key's next version. The watch prefers one member. Like a client,
+ * it fails over when its stream ends or the member is unreachable. It returns to the preferred member once that is healthy again.
  */
 import type { BystanderView, Contact } from "./bystander-view.ts";
 import type { Message, Stream } from "./etcd-client.ts";
@@ -10,7 +10,7 @@ const silenceMs = 10_000;
 /** Minimum time on a member before the watch returns to the one it prefers. */
 const stayMs = 2_000;
 
-/** Follows the counter from a revision on, across members. */
+/** Watches the bystander's counter key from a given revision, and fails over between members. */
 export class BystanderWatch {
   eventCount = 0;
   /** The revision of the last event. */
@@ -25,7 +25,7 @@ export class BystanderWatch {
   /** When the watch last received an event or was up to date. */
   #currentMs = 0;
 
-  /** `index` selects the preferred member. */
+  /** `index` is the preferred member's position in `view.contacts`. The watch starts after `revision`. */
   constructor(view: BystanderView, { index, revision }: { index: number; revision: number }) {
     this.#view = view;
     this.#index = index;

@@ -14,7 +14,7 @@ export interface BystanderOptions {
   readonly endpoints: readonly string[];
   /** TTL of the lease, which is renewed four times per TTL. Default: 2 s, the least that etcd grants. */
   readonly ttlSeconds?: number;
-  /** Prefix of its two keys. Default: `bystander/`. */
+  /** Prefix of the bystander's counter and lock keys. Default: `bystander/`. */
   readonly prefix?: string;
   /** An auth token with read and write permission for the prefix. */
   readonly token?: string;
@@ -29,9 +29,9 @@ export interface BystanderOptions {
 export interface BystanderReport {
   /** One line for each lost lease or lock, missed event, stalled watch and rejected request. Empty if there were none. */
   readonly problems: readonly string[];
-  /** Losses that do not count as violations, with the reason. */
+  /** One line for each lost lease, lock or event that does not count as a violation. */
   readonly excused: readonly string[];
-  /** Requests and probes that found a member unavailable, which `expectsFaults` allows. */
+  /** Number of requests and probes that found a member unavailable, which `expectsFaults` allows. */
   readonly outageCount: number;
   /** Time in which the bystander's thread did not run. */
   readonly pausedMs: number;
@@ -67,7 +67,7 @@ export class Bystander {
     this.#worker.postMessage(endpoints satisfies BystanderCommand);
   }
 
-  /** Checks the lock and waits for the last events, so the cluster must be serving. Then revokes the lease and ends the thread. */
+  /** Checks the lock, waits for the last events, revokes the lease, and returns the report. The cluster must be serving. */
   async stop(): Promise<BystanderReport> {
     this.#worker.postMessage("stop" satisfies BystanderCommand);
     try {

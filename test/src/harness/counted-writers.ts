@@ -15,7 +15,7 @@ export interface WriteCounts {
   /** The error of each failed put. */
   readonly errors: readonly string[];
   readonly appliedTwice: number;
-  /** Puts that were acknowledged but do not exist. */
+  /** Number of acknowledged puts whose key does not exist. */
   readonly lost: number;
   readonly slowestMs: number;
 }

@@ -9,7 +9,7 @@ import * as grpc from "@grpc/grpc-js";
 import { loadSync, type MethodDefinition } from "@grpc/proto-loader";
 import type { TlsClientOptions } from "./tls-files.ts";
 
-/** A message as proto-loader decodes it; the suites read what they know to be there. */
+/** A message as proto-loader decodes it; it is untyped because the schema is loaded at run time. */
 // biome-ignore lint/suspicious/noExplicitAny: the messages are described at run time only.
 export type Message = any;
 

@@ -1,4 +1,4 @@
-/** The launcher of every server process. It passes a command line unchanged; `ServerProcess` generates one for it. */
+/** The launcher of every server process. It passes the given flags unchanged, whereas `ServerProcess` generates them. */
 import { bin, type Exit, Program } from "./program.ts";
 
 /** One line of the log. */
@@ -13,7 +13,7 @@ export interface LaunchOptions {
   /** Command that runs the program, such as one that enters a network namespace and then becomes the program. */
   readonly via?: readonly string[];
   readonly cwd?: string;
-  /** Limits the collected output to its last characters. Default: no limit. */
+  /** Maximum number of characters of output to keep; the oldest are dropped. Default: no limit. */
   readonly outputLengthMax?: number;
 }
 
@@ -34,12 +34,12 @@ export class EtcdProcess extends Program {
     return lines.map((text) => (text.startsWith("{") ? (JSON.parse(text) as LogLine) : { text }));
   }
 
-  /** Waits for a line with this message. Rejects with the log if the process exits first, or after a minute. */
+  /** Waits for a log line whose `msg` equals `message`. Rejects with the log if the process exits first, or after a minute. */
   logged(message: string): Promise<LogLine> {
     return this.until(message, () => this.log.find(({ msg }) => msg === message));
   }
 
-  /** Resolves to the host and port for clients, once the log says that they are served. */
+  /** Resolves to the host and port for clients, once the server has logged that it is ready to serve. */
   async serving(): Promise<string> {
     const line = await this.logged("ready to serve client requests");
     return (line["client-urls"] as string[])[0] as string;

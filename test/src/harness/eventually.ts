@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 const pollMs = 20;
-/** An attempt that takes longer shows that the machine stalled. The excess does not count towards the timeout. */
+/** Maximum time that one attempt counts towards the timeout. Any excess is attributed to a stalled machine. */
 const attemptMsMax = 6_000;
 
 /** Resolves with the first result of `attempt` that is not undefined. Errors are retried, and the last is reported on timeout. */

@@ -8,13 +8,13 @@ import { createServer, type Server } from "node:net";
 
 const firstPort = 10_000;
 const portCount = 5_000;
-/** The Fetch standard blocks this port, so `fetch` and browsers cannot reach a server on it. */
+/** A port that is never handed out, because the Fetch standard blocks it, so that `fetch` and browsers cannot connect to it. */
 const blockedPort = 10_080;
 /** The distance between the ports at which processes start their search. */
 const portsOfProcess = 50;
 let next = (process.pid * portsOfProcess) % portCount;
 
-/** Finds `count` different free loopback ports; throws when there are not so many. */
+/** Finds `count` different free loopback ports; throws if too few are free. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];
   for (let tried = 0; tried < portCount && ports.length < count; tried++) {

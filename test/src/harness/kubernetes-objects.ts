@@ -16,7 +16,7 @@ const words = (
 const settings = "HOST PORT URL TIMEOUT_MS POOL_SIZE REGION LOG_LEVEL ENABLED TOKEN_PATH RETRIES".split(" ");
 const conditions = ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled"];
 
-/** Returns the key of the pod with this number. Numbers are scattered over the key space. */
+/** Returns the key of the pod with this number. Consecutive numbers do not give adjacent keys. */
 export function podKey(pod: number): Uint8Array {
   const { namespace, replicaSet } = deploymentOf(pod);
   return Buffer.from(`/registry/pods/${namespace}/${podName(replicaSet, pod)}`);
@@ -222,7 +222,7 @@ function managedFields(manager: string, { at, fields }: { at: number; fields: st
   return field(17, [...head, field(7, [field(1, fields)])]);
 }
 
-/** Returns the form in which `managedFields` lists fields. */
+/** Returns field names in the FieldsV1 format of `managedFields`: an object with `.` and a key `f:NAME` for each name. */
 function marked(names: readonly string[]): object {
   return Object.fromEntries([[".", {}], ...names.map((name) => [`f:${name}`, {}])]);
 }
@@ -236,7 +236,7 @@ function pairField(number: number, [first, second]: readonly [string, string]): 
   return field(number, [field(1, first), field(2, second)]);
 }
 
-/** Encodes a protobuf field: a number as a varint, a string or a list of encoded fields with its length. */
+/** Encodes a protobuf field: a number becomes a varint, and a string or a list of encoded fields becomes length-delimited. */
 function field(number: number, value: number | string | readonly Uint8Array[]): Uint8Array {
   if (typeof value === "number") return Buffer.from([...varint(number << 3), ...varint(value)]);
   const content = typeof value === "string" ? Buffer.from(value) : Buffer.concat(value);

@@ -7,7 +7,8 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 export type Direction = "requests" | "responses";
 
 /**
- * Blocked bytes are delivered when the link heals, even if their sender has closed the connection meanwhile. A statement can
+ * A TCP proxy that can block traffic.
+ * Blocked bytes are delivered when the link heals, even if their sender has closed the connection meanwhile. An SQL statement can
  * therefore commit long after its server has given up on it.
  */
 export class Link {
@@ -73,7 +74,7 @@ export class Link {
   }
 }
 
-/** Returns a listener that a child process has opened. A socket stays in the network namespace in which it was created. */
+/** Returns a listener opened by a child process that this command runs. The socket stays in that child's network namespace. */
 async function listenVia([program = "", ...args]: readonly string[]): Promise<Server> {
   const script = 'const s = net.createServer().listen(0, "127.0.0.1", () => process.send("", s, () => s.close()))';
   const child = spawn(program, [...args, process.execPath, "-e", script], {

@@ -1,6 +1,6 @@
 /**
  * A DNS server on loopback that serves only SRV records (RFC 1035, RFC 2782), for tests of service discovery. Names
- * without records, and other record types, do not exist.
+ * without records, and queries for other record types, get NXDOMAIN.
  */
 import { createSocket, type Socket } from "node:dgram";
 import type { AddressInfo } from "node:net";
@@ -74,7 +74,7 @@ function srvRecord({ host, port }: Service): Buffer {
   const labels = host.split(".").map((label) => Buffer.concat([Buffer.from([label.length]), Buffer.from(label)]));
   const target = Buffer.concat([...labels, Buffer.alloc(1)]);
   const fixed = Buffer.alloc(18);
-  // A pointer to the question's name; type, class, time to live, length, priority, weight, port.
+  // The 16-bit fields are a pointer to the question's name, type, class, TTL in two halves, length, priority, weight and port.
   for (const [i, value] of [0xc00c, srvType, 1, 0, 60, 6 + target.length, 0, 0, port].entries())
     fixed.writeUInt16BE(value, 2 * i);
   return Buffer.concat([fixed, target]);

@@ -1,9 +1,9 @@
 /**
- * Reads `--name value` and `--name` from a command line; the harnesses have a handful of options each, all optional.
+ * Parsed command-line options: a map from each name to the value of `--name value`, or to `true` for a bare `--name`.
  */
 export type Options = Readonly<Record<string, string | true>>;
 
-/** Parses arguments; an option that the harness does not know is an error, so that a typing mistake is noticed. */
+/** Parses arguments; throws for an option that is not in `known`, so that a typo is noticed. */
 export function parseOptions(args: readonly string[], known: readonly string[]): Options {
   const options: Record<string, string | true> = {};
   for (let index = 0; index < args.length; index++) {
@@ -19,7 +19,7 @@ export function parseOptions(args: readonly string[], known: readonly string[]):
   return options;
 }
 
-/** A whole number option, or its default. */
+/** Returns an option as a non-negative integer, or `otherwise` if it is absent. Throws for any other value. */
 export function numberOption(options: Options, name: string, otherwise: number): number {
   const value = options[name];
   if (value === undefined) return otherwise;
@@ -28,7 +28,7 @@ export function numberOption(options: Options, name: string, otherwise: number):
   return number;
 }
 
-/** A text option, or its default. */
+/** Returns an option's string value, or `otherwise` if it has none. */
 export function textOption(options: Options, name: string, otherwise: string): string {
   const value = options[name];
   return typeof value === "string" ? value : otherwise;

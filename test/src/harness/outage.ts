@@ -4,14 +4,14 @@ import type { Message } from "./etcd-client.ts";
 
 const outageCodes: readonly unknown[] = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.CANCELLED];
 
-/** Outages that share their status with other errors, so that only the text identifies them. */
+/** Map from a gRPC status code that does not always mean an outage to a pattern of the error messages that do. */
 const outageTexts = new Map<unknown, RegExp>([
   [
     status.UNKNOWN,
     /^(context (deadline exceeded|canceled)|raft proposal dropped|(raft:|etcdserver: server) stopped|not a primary lessor)$/,
   ],
   [status.FAILED_PRECONDITION, /^etcdserver: not leader$/],
-  // These come from grpc-js, when the connection is closed or reset during a call.
+  // grpc-js reports these messages when the connection is closed or reset during a call.
   [status.INTERNAL, /^Received RST_STREAM with code (0\b|2 triggered by internal client error: .*(ECONNRESET|EPIPE))/],
 ]);
 

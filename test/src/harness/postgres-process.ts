@@ -40,7 +40,7 @@ export function postgresDirectory(): string {
   return directory;
 }
 
-/** Lines for postgresql.conf, such as `{ fsync: "off" }`. */
+/** Settings for postgresql.conf, such as `{ fsync: "off" }`. */
 export type PostgresSettings = Readonly<Record<string, string>>;
 
 /** One PostgreSQL server. The superuser `postgres` needs no password; all other users do. */
@@ -102,7 +102,7 @@ export class PostgresProcess {
     return this.#server?.pid ?? 0;
   }
 
-  /** Returns the superuser's URL of a database. */
+  /** Returns the URL that connects to a database as the superuser. */
   url(database = "postgres"): string {
     return `postgres://postgres@127.0.0.1:${this.port}/${database}`;
   }
@@ -144,13 +144,13 @@ export class PostgresProcess {
     await this.query("SELECT pg_promote()");
   }
 
-  /** Ends all of the server's processes without a checkpoint, as a crash does. `restart` recovers it. */
+  /** Kills all of the server's processes without a checkpoint, as a crash does. `restart` recovers it. */
   async crash(): Promise<void> {
     await this.#server?.kill();
     this.#server = undefined;
   }
 
-  /** Ends the server and removes its directory. */
+  /** Kills the server and removes its directory. */
   async stop(): Promise<void> {
     await this.crash();
     rmSync(this.dataDir, { recursive: true, force: true });

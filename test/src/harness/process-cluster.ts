@@ -13,10 +13,10 @@ import { bin } from "./program.ts";
 import { clientOptionsFor, ServerProcess, type ServerTls, urlsOf } from "./server-process.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
-/** More than the 5,000 entries that etcd retains behind a snapshot, plus those that it applies until the next one. */
+/** Number of entries that `outrun` appends: more than the 5,000 that etcd retains behind a snapshot, plus those until the next one. */
 const manyEntries = 7_000;
 const entriesAtATime = 200;
-/** `--join` names only the first members, like a configuration that nobody updates when the cluster grows. */
+/** Maximum number of URLs in `--join`. It lists only the first members, like a configuration that is not updated as the cluster grows. */
 const joinUrlsMax = 3;
 const logTailLines = 40;
 const busyMachineWarning = /request stats|took too long|slow fdatasync/;
@@ -30,10 +30,10 @@ export interface Place {
   readonly host: string;
   /** The client port and the peer port. */
   readonly ports: readonly [number, number];
-  /** Command that runs the program there. */
+  /** Command prefix that runs a program on this host, for example in its network namespace. */
   readonly via?: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Data directory; default: one of the cluster's. */
+  /** Data directory; default: a subdirectory of `ProcessCluster.dir`. */
   readonly dataDir?: string;
 }
 
@@ -45,7 +45,7 @@ export interface ClusterOptions extends ServerTls {
   readonly flags?: readonly string[];
   /** Returns more flags for every start of one member. */
   readonly flagsOf?: (name: string) => readonly string[];
-  /** Makes the members find each other with `--join` and this `--bootstrap-expect`; default: `--initial-cluster`. */
+  /** Value of `--bootstrap-expect`. If it is set, the members find each other with `--join` instead of `--initial-cluster`. */
   readonly bootstrapExpect?: number;
   /** Allocates the host and ports of a member; default: free ports on 127.0.0.1. */
   readonly place?: (name: string) => Promise<Place>;
@@ -71,10 +71,10 @@ export interface ClusterMember {
   process: ServerProcess | undefined;
 }
 
-/** Settings of one start besides the usual flags. */
+/** Additional flags, or another binary, for one start of a member. */
 export interface MoreFlags {
   readonly flags?: readonly string[];
-  /** Program of this member, where it is not the cluster's. */
+  /** Server binary to run instead of `ClusterOptions.binary`. */
   readonly binary?: string;
 }
 
@@ -82,9 +82,9 @@ export interface MoreFlags {
 export class ProcessCluster {
   /** The current members, running or not. */
   readonly members: ClusterMember[] = [];
-  /** Holds the data directories, and any file that should be removed with them. */
+  /** The cluster's temporary directory. It holds the data directories, and any file that should be removed with them. */
   readonly dir: string;
-  /** Includes the members that were forgotten. */
+  /** Every member ever planned, including those that `forget` removed from `members`. */
   readonly #planned: ClusterMember[] = [];
   #options: ClusterOptions;
   #token: string | undefined;
@@ -124,7 +124,7 @@ export class ProcessCluster {
     return this.members.flatMap(({ process }) => process ?? []);
   }
 
-  /** The end of the latest log of every member, forgotten or not, for the report of a failure. */
+  /** The last log lines of every current or former member, for a failure report. */
   get logs(): string {
     return this.#planned.map(({ name, process }) => `--- ${name}\n${tailOf(process?.output ?? "")}`).join("\n");
   }
@@ -186,7 +186,7 @@ export class ProcessCluster {
     return member.process;
   }
 
-  /** Drops a member from `members` and closes its client. If it still runs, `stop` kills it. */
+  /** Drops a member from `members` and closes its client. Its process keeps running until `stop` kills it. */
   forget(member: ClusterMember): void {
     assert(this.members.includes(member), `${member.name} is not a current member`);
 
@@ -228,7 +228,7 @@ export class ProcessCluster {
     });
   }
 
-  /** Waits until all members, ours or Go's, hold the same keys up to the latest revision of any; others may write meanwhile. */
+  /** Waits until all members, etcd-ts or Go, have the same HashKV at the newest revision that any reports. Clients may keep writing. */
   async agreeOnKeys(): Promise<void> {
     const hashesAt = (revision: number) =>
       Promise.all(this.members.map(({ client }) => client.call("Maintenance.HashKV", { revision }, 2_000)));

@@ -14,14 +14,14 @@ export interface ProcessFigures {
   readonly descriptors: number;
 }
 
-/** The kernel counts CPU time in ticks of 10 ms on every Linux that Node supports. */
+/** Length in microseconds of the tick in which /proc counts CPU time. It is the same on every Linux that Node supports. */
 const tickUs = 10_000;
 const pageBytes = 4096;
 
-/** True where the figures can be read. */
+/** Whether this system has /proc, from which `processFigures` reads. */
 export const figuresAvailable = existsSync("/proc/self/stat");
 
-/** Reads the figures of a process; zeros when it is gone or the system has no /proc. */
+/** Returns the resource usage of a process, or zeros if it has exited or the system has no /proc. */
 export function processFigures(pid: number): ProcessFigures {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");

@@ -17,12 +17,12 @@ export function isInstalled(program: string, argument = "--version"): boolean {
 
 /** The options of `spawn`, and what happens to input and output. `killSignal` is also the default of `kill`. */
 export interface ProgramOptions extends Omit<SpawnOptions, "stdio"> {
-  /** Written to standard input, which is then closed unless `keepsInputOpen` is set. Default: no input. */
+  /** Data to write to standard input, which is then closed unless `keepsInputOpen` is set. Default: no input. */
   readonly input?: string | Uint8Array;
   readonly keepsInputOpen?: boolean;
-  /** Default: UTF-8. `latin1` preserves every byte. */
+  /** Encoding of the collected output. Default: UTF-8. `latin1` preserves every byte. */
   readonly encoding?: "utf8" | "latin1";
-  /** Limits the collected output to its last characters. Default: no limit. */
+  /** Maximum number of characters of output to keep; the oldest are dropped. Default: no limit. */
   readonly outputLengthMax?: number;
 }
 
@@ -52,7 +52,7 @@ export class Program {
   readonly child: ChildProcess;
   stdout = "";
   stderr = "";
-  /** Both streams, in order of arrival. */
+  /** The text of stdout and stderr, interleaved in order of arrival. */
   output = "";
   /** Resolves when the process has exited and none of its descendants holds the output open. */
   readonly exited: Promise<Exit>;
@@ -67,13 +67,13 @@ export class Program {
       timeout: 0,
       stdio: [input === undefined ? "ignore" : "pipe"],
     });
-    // The timer of `spawn` would keep this process alive after a failed start.
+    // Use a separate timer, because the `timeout` option of `spawn` would keep this process alive after a failed start.
     const timer = timeout ? setTimeout(() => void this.kill(), timeout) : undefined;
     running.add(this);
     for (const name of ["stdout", "stderr"] as const)
       this.child[name]?.setEncoding(encoding).on("data", (text: string) => this.#collect(name, text));
     this.child.on("error", (error) => this.#collect("stderr", String(error)));
-    // A program may exit without reading its input.
+    // Ignore write errors, because a program may exit without reading its input.
     this.child.stdin?.on("error", () => {})[keepsInputOpen ? "write" : "end"](input);
     this.exited = new Promise((resolve) => {
       this.child.once("close", (code, signal) => {
@@ -96,13 +96,13 @@ export class Program {
     return running.has(this);
   }
 
-  /** Sends a signal to the process alone, and returns `exited`. */
+  /** Sends a signal to the process, but not to its process group, and returns `exited`. */
   kill(signal = this.#options.killSignal): Promise<Exit> {
     this.child.kill(signal);
     return this.exited;
   }
 
-  /** Resolves with what `find` returns once the output contains it. Rejects with the output if the process exits first, or after a minute. */
+  /** Calls `find` on each new output, and resolves with its first defined result. Rejects if the process exits first, or after 60 s. */
   until<T>(what: string, find: () => T | undefined): Promise<T> {
     return new Promise((resolve, reject) => {
       const check = (isLate = false): void => {

@@ -6,7 +6,7 @@ import { observePrograms, type Program } from "./program.ts";
 import type { Resources } from "./suite.ts";
 
 const cleanupTimeoutMs = 60_000;
-/** Node fires a timer with a longer delay at once. */
+/** Maximum delay of `setTimeout`. Node fires a timer with a longer delay at once. */
 const timerMsMax = 2 ** 31 - 1;
 
 /** The resources of one check or fixture, which `close` releases. */
@@ -19,11 +19,11 @@ export class ResourceScope {
 
   constructor(onProgram: (program: Program) => void) {
     this.#onProgram = onProgram;
-    // PostgreSQL runs as another user when the suite runs as root.
+    // Let all users read the folder, because PostgreSQL runs as another user when the suite runs as root.
     chmodSync(this.#dir, 0o755);
   }
 
-  /** Returns the result of `work`, and adopts the programs that it starts. Rejects after `timeoutMs`, though `work` cannot be stopped. */
+  /** Returns the result of `work`, and tracks the programs that it starts. Rejects after `timeoutMs`, but cannot stop `work`. */
   async run<T>(work: (resources: Resources) => T, timeoutMs = timerMsMax): Promise<Awaited<T>> {
     const resources: Resources = { dir: this.#dir, defer: (cleanUp) => void this.#cleanups.push(cleanUp) };
     const adopt = (program: Program) => this.#adopt(program);
@@ -58,7 +58,7 @@ export class ResourceScope {
     this.#programs.add(program);
     void program.exited.then(() => this.#programs.delete(program));
 
-    // A check that timed out may still be running, and must not disturb the next one.
+    // A check that timed out may still start programs. Kill them, so that they do not disturb the next check.
     if (this.#isClosed) program[Symbol.dispose]();
   }
 

@@ -26,7 +26,7 @@ export function defineSuite<Defaults extends OptionDefaults>(
 
 /**
  * Runs the checks that the command line selects. Returns the exit code: 0 if all passed, 1 if one failed, and 2 for a wrong command line.
- * A signal or an uncaught error exits the process. The caller exits it otherwise, because a check that timed out may still be running.
+ * A signal or an uncaught error exits the process. Otherwise the caller must exit, because a check that timed out may still be running.
  */
 export async function runSuite<Defaults extends OptionDefaults>(
   suite: Suite<Defaults>,
@@ -83,7 +83,7 @@ class SuiteRun {
   constructor(name: string, plan: SuitePlan) {
     this.#name = name;
     this.#plan = plan;
-    // In this order, so that the artifacts are not among the temporary files.
+    // Create the artifacts folder before redirecting TMPDIR, so that it is not removed with the temporary files.
     this.#artifacts = new Artifacts(name);
     this.#removeTemporaryFiles = redirectTemporaryFiles();
   }

@@ -16,11 +16,11 @@ import { mutualTlsFlags, readTlsFiles, type TlsClientOptions, type TlsFiles } fr
 
 /** Which listeners of a server use TLS; default: none. */
 export interface ServerTls {
-  /** Serves clients over TLS with a self-signed certificate (`--auto-tls`). */
+  /** Whether to serve clients over TLS with a self-signed certificate (`--auto-tls`). */
   readonly isSecure?: boolean;
-  /** Requires mutual TLS of clients. The harness presents the same certificate as a client. */
+  /** Certificate files with which the server requires mutual TLS of clients. The harness's clients present the same certificate. */
   readonly clientTls?: TlsFiles;
-  /** Requires mutual TLS of peers. */
+  /** Certificate files with which the server requires mutual TLS of peers. */
   readonly peerTls?: TlsFiles;
 }
 
@@ -40,7 +40,7 @@ export interface ServerOptions extends ServerTls {
   readonly env?: Readonly<Record<string, string>>;
   /** Client and peer port; default: free ones. */
   readonly ports?: readonly [number, number];
-  /** False when `flags` let the server find the other members; default: it bootstraps a cluster of its own. */
+  /** Whether the server bootstraps a single-member cluster; default: true. Set it to false if `flags` tell it how to find its cluster. */
   readonly bootstrapsAlone?: boolean;
   /** Command-line flags that follow the generated ones, and so override them. */
   readonly flags?: readonly string[];
@@ -136,7 +136,7 @@ export function urlsOf({ host, ports }: Address, tls: ServerTls): { clientUrl: s
   return { clientUrl: `${clientScheme}://${host}:${ports[0]}`, peerUrl: `${peerScheme}://${host}:${ports[1]}` };
 }
 
-/** Returns the TLS options with which a client reaches such a server, or undefined if it serves clients without TLS. */
+/** Returns the TLS options with which a client connects to a server with these settings, or undefined if it serves clients without TLS. */
 export function clientOptionsFor({ isSecure, clientTls }: ServerTls): TlsClientOptions | undefined {
   if (clientTls !== undefined) return readTlsFiles(clientTls);
   return isSecure ? { rejectUnauthorized: false } : undefined;

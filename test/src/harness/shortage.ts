@@ -17,7 +17,7 @@ function freeBytes(): number {
   return Number(fs.readFileSync(limitFile, "utf8")) - usedBytesBelow(dir);
 }
 
-/** Throws when a write up to `endBytes` would grow the file by more than is left. */
+/** Throws ENOSPC if a write that ends at offset `endBytes` would grow the file by more than the free space. */
 function claim(descriptor: number, endBytes: number): void {
   const growthBytes = endBytes - fs.fstatSync(descriptor).size;
   if (growthBytes <= 0 || growthBytes <= freeBytes()) return;

@@ -12,18 +12,18 @@ export interface SmallDisk {
   readonly dir: string;
   /** How the disk is implemented, for reports. */
   readonly kind: "tmpfs" | "simulated";
-  /** Environment of servers that write there. */
+  /** Environment variables that a server needs in order to see this disk's limit. */
   readonly env: Readonly<Record<string, string>>;
-  /** Leaves this many bytes free. */
+  /** Fills the disk until only `freeBytes` are free. */
   fill(freeBytes: number): void;
-  /** Frees the space that was taken. */
+  /** Frees the space that `fill` took. */
   makeRoom(): void;
-  /** Removes it and everything on it. */
+  /** Removes the disk and everything on it. */
   remove(): void;
 }
 
 const mountPoints = new Set<string>();
-// A mount outlives an interrupted run, and its temporary folder could not be removed.
+// Unmount at exit. Otherwise a mount would outlive an interrupted run, and its temporary folder could not be removed.
 process.on("exit", () => {
   for (const dir of mountPoints) unmount(dir);
 });

@@ -83,7 +83,7 @@ function selectDefault(checks: readonly Check[], isSample: boolean): Selected[] 
     .map((check) => ({ check, parts: [] }));
 }
 
-/** Each word selects the check of that name or, if there is none, every check and part whose name contains it. */
+/** Returns the checks that `--only` selects. Each item selects the check of that name, or else every check and part that contains it. */
 function selectNamed(checks: readonly Check[], only: string): Selected[] {
   const wholeChecks = new Set<Check>();
   const partNames = new Set<string>();

@@ -40,15 +40,15 @@ export interface SuiteContext<Defaults extends OptionDefaults = OptionDefaults> 
   readonly options: OptionValues<Defaults>;
   readonly positionals: readonly string[];
   readonly isSample: boolean;
-  /** Returns a function that calls `open` once, on first use. Its programs outlive the check, and what it defers runs after the last check. */
+  /** Returns a getter that calls `open` on first use. The programs and resources of `open` are released only after the last check. */
   readonly fixture: <T>(open: (resources: Resources) => Promise<T>) => () => Promise<T>;
 }
 
 /** One named check, which passes unless `run` throws or exceeds its time limit. */
 export interface Check {
-  /** Must be unique within the suite. */
+  /** The check's name, which must be unique within the suite. */
   readonly name: string;
-  /** The check fails without running if one of these is missing. */
+  /** The tools that the check requires. If one is missing, the check fails without running. */
   readonly needs?: readonly Tool[];
   /** Whether `--sample` runs it. Default: true. */
   readonly isInSample?: boolean;
@@ -56,13 +56,13 @@ export interface Check {
   readonly isOnDemand?: boolean;
   /** Whether no other check may run at the same time. Such checks run first. Default: false. */
   readonly isExclusive?: boolean;
-  /** Checks with the same lane run one after another, for example because they change one fixture. */
+  /** Name of a group of checks that must run sequentially, for example because they change the same fixture. */
   readonly lane?: string;
   /** Steps that `--only` can select within the check, such as the faults of a chaos round. */
   readonly parts?: readonly string[];
   /** The time limit of `run`. Default: ten minutes. */
   readonly timeoutMs?: number;
-  /** If it returns or resolves with a string, that is printed after the name. */
+  /** Runs the check. If the result is a string, it is printed after the check's name. */
   run(context: CheckContext): unknown;
 }
 

@@ -3,13 +3,13 @@ import { accessSync, constants, statSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { figuresAvailable } from "./process-figures.ts";
 
-/** A program's name on the PATH, its path, or anything else with a test of its own. */
+/** A required tool: a program's name on the PATH, a program's path, or an object with its own `isInstalled` test. */
 export type Tool = string | { readonly name: string; readonly isInstalled: () => boolean };
 
 /** The program that `KUBE_APISERVER` names, or `kube-apiserver` on the PATH. */
 export const kubeApiServer: string = process.env["KUBE_APISERVER"] ?? "kube-apiserver";
 
-/** Without it, `processFigures` returns zeros, and no limit on memory or descriptors could be exceeded. */
+/** The /proc file system as a required tool. Without it, `processFigures` returns zeros, so every resource check would pass. */
 export const procFileSystem: Tool = { name: "the /proc file system", isInstalled: () => figuresAvailable };
 
 /** Returns the names of the tools that are not installed. */

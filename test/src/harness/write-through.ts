@@ -4,7 +4,7 @@ import { eventually } from "./eventually.ts";
 import type { ClusterMember, ProcessCluster } from "./process-cluster.ts";
 
 const writersPerMember = 4;
-/** The default command timeout of etcdctl. */
+/** Timeout of each put. It equals the default command timeout of etcdctl. */
 const deadlineMs = 5_000;
 
 /** A signal, and the member that gets it. */

@@ -57,7 +57,7 @@ export async function add(
   await run(tools, ["npm", "install", "--no-audit", "--ignore-scripts", "--force", release]);
   const registry = (await run(tools, ["npm", "config", "get", "registry"])).trim();
   const command = ["node", join(tools.folder, "node_modules", script), "add"];
-  // The caches are private to this run, because Yarn 1 would reuse an older tarball of the same name and version.
+  // Use a cache that is private to this run, because Yarn 1 would reuse an older tarball of the same name and version.
   const cache = join(tools.folder, `cache-${manager.replace(" ", "")}`);
   const settings = {
     pnpm: { npm_config_store_dir: cache },

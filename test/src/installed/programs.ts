@@ -12,7 +12,7 @@ export interface Subject extends Project {
   readonly endpoint: string;
 }
 
-/** Never closes its client, so it also shows that an idle client lets the process exit. */
+/** Returns the source of a client program. It never closes its client, which checks that an idle client lets the process exit. */
 const clientProgram = ({ name, endpoint }: Subject) => `import { EtcdClient, EtcdError } from "${name}";
 
 async function main(): Promise<void> {

@@ -3,7 +3,7 @@
  * Each installation then runs the server, the command line, and programs that are type-checked and bundled.
  *
  * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of Node.
- * Commit first, because it also installs from git.
+ * Commit your changes first, because some cases install from git.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -45,7 +45,7 @@ export const main = defineSuite({
         name: title,
         isInSample: sample.includes(title),
         isOnDemand: !all && !sample.includes(title),
-        // Each case installs its package manager into the same folder.
+        // The cases run sequentially, because each installs its package manager into the same folder.
         lane: "tools",
         timeoutMs: 30 * 60_000,
         run: async ({ dir }) => {
@@ -78,7 +78,7 @@ async function pack(tools: Project): Promise<{ tarball: string; "client tarball"
   return { tarball: whole.path, "client tarball": client.path };
 }
 
-/** Users get the code, its types and the license, but no tests and no build tools. The client installs no dependencies. */
+/** Checks that the package has its README and license, but no tests or build tools, and that the client package has no dependencies. */
 async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));
@@ -102,7 +102,7 @@ async function withNode(project: Project, release: string): Promise<Project> {
   return { ...project, env: { ...project.env, PATH: path } };
 }
 
-/** Uses everything that the package is for. The client's own package talks to the checkout's server. */
+/** Runs the CLI, compiler, bundler and test framework checks on a package. The client-only package uses the checkout's server. */
 async function checkAll(
   project: Project,
   { name, usesFrameworks }: { name: string; usesFrameworks: boolean },

@@ -1,4 +1,4 @@
-/** The PostgreSQL adapter on a real server: the port's contract, PgBouncer, TLS, passwords, privileges and standbys. */
+/** Checks `PostgresJournal` on a real PostgreSQL: `journalDatabaseContract`, PgBouncer, TLS, passwords, privileges and standbys. */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -25,7 +25,7 @@ function connect(t: Resources, url: string, env: Record<string, string> = {}): P
   return journal;
 }
 
-/** Starts a TCP server that is no database, and returns its port. */
+/** Starts a plain TCP server in place of a database, and returns its port. */
 async function listen(t: Resources, onConnection: Parameters<typeof createServer>[1]): Promise<number> {
   const listener = createServer(onConnection).listen(0, "127.0.0.1");
   t.defer(() => listener.close());
@@ -152,7 +152,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await journal.open();
     await journal.append(request);
     const appended = journal.append({ ...request, sequence: 2 });
-    // No callback of this process runs until psql exits.
+    // Block this process's event loop until psql has seen the second append commit.
     const wait = "DO 'BEGIN WHILE (SELECT last_index FROM etcd_head) < 2 LOOP PERFORM pg_sleep(0.01); END LOOP; END'";
     execFileSync(postgresProgram("psql"), [url, "-c", "SET statement_timeout = '20s'", "-c", wait]);
     await appended;
@@ -165,7 +165,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await journal.open();
     const frozen = new pg.Client({ connectionString: postgres.url(database), application_name: "etcd-journal" });
     await frozen.on("error", () => {}).connect();
-    // Everything but the final Sync message, on which the statement would commit.
+    // Send every protocol message of the statement except the final Sync, which would commit it.
     const wire = frozen.connection;
     wire.parse({ name: "", text: "UPDATE etcd_head SET last_index = 99", types: [] }, false);
     wire.bind({}, false);

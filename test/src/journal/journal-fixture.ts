@@ -1,4 +1,4 @@
-/** Servers, clients and directories for one check on a real PostgreSQL. All of them end with the check. */
+/** Servers, clients and directories for one check on a real PostgreSQL. All are cleaned up when the check ends. */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import {

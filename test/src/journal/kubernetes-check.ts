@@ -1,4 +1,4 @@
-/** A real kube-apiserver on two journal servers, through the loss of a server and a crash of the database. */
+/** Runs a real kube-apiserver on two journal servers, while one server is killed and then the database crashes. */
 import { PostgresProcess, type Resources } from "../harness/index.ts";
 import { ApiServer, ConfigMapLoad } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";

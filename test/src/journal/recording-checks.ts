@@ -1,4 +1,4 @@
-/** Replays the conformance recordings on journal servers, except what concerns Raft membership, which those do not have. */
+/** Replays the conformance recordings on journal servers, except those about Raft membership, which a journal server lacks. */
 import { grpcChecks, httpChecks, type ReplayOptions, type StepResult } from "../conformance/index.ts";
 import { type Check, PostgresProcess, type SuiteContext } from "../harness/index.ts";
 
@@ -54,7 +54,7 @@ export function recordingChecks({
   fixture,
 }: Pick<SuiteContext, "isSample" | "fixture"> & { isAll: boolean }): Record<Kind, () => Check[]> {
   const sharedPostgres = fixture(async ({ defer }) => {
-    // The recordings check TTLs, which a slow disk would change.
+    // Turn off fsync, because the recordings check remaining TTLs, which a slow disk would change.
     const postgres = await PostgresProcess.start({ fsync: "off" });
     defer(() => postgres.stop());
     return postgres;
@@ -75,7 +75,7 @@ export function recordingChecks({
   };
 }
 
-/** Matches the three steps about membership in scenarios about authorization. */
+/** Returns whether a step is one of the membership requests in the auth scenarios, whose responses differ on a journal server. */
 function isAboutMembership({ scenario, step, request, differences }: StepResult): boolean {
   if (scenario === "auth-enabled") return /"(GET|DELETE) \/v2\/members/.test(request);
 

@@ -1,5 +1,5 @@
 /**
- * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. It has the same kinds of data twice: those named `checkpoint`
+ * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. It has two sets of keys and users: those named `checkpoint`
  * are only in the checkpoint, and those named `batches` only in the batches after it. The last batch is a login of root.
  */
 import assert from "node:assert/strict";

@@ -1,4 +1,4 @@
-/** Real servers on a real PostgreSQL, used as an operator would. */
+/** Checks of operator tasks on real journal servers and a real PostgreSQL. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ const status = ({ client }: Served) => client.call("Maintenance.Status", {});
 const namesOn = async ({ client }: Served) =>
   (await client.call("Cluster.MemberList", {})).members.map(({ name }: Message) => name).sort();
 
-/** The checks of servers. Each creates databases of its own in the shared PostgreSQL. */
+/** The checks of journal server processes, by name. Each creates databases of its own in the shared PostgreSQL. */
 export const serverChecks: ChecksOn<PostgresProcess> = {
   "servers bootstrap together, share leases and tokens, and outlive a frozen leader": async (t, postgres) => {
     const url = await newJournal(postgres);

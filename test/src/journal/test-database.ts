@@ -12,7 +12,7 @@ import {
 } from "../harness/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 
-/** The password of the user `app`, with every character that needs escaping. */
+/** The password of the user `app`, with characters that need escaping in a URL or a password file. */
 export const password = "p@ss/w:rd\\%";
 
 /** A PostgreSQL with the user `app`, the database `plain`, and the database `strict`, which defaults to SERIALIZABLE. */

@@ -23,10 +23,10 @@ import {
 import { ApiServer } from "../kubernetes/index.ts";
 import { makeCa, makeCert } from "../process/index.ts";
 
-/** More than one page of an export. */
+/** Number of ConfigMaps to create: enough that the export needs more than one page. */
 const configMapCount = 600;
 const namespace = "/api/v1/namespaces/default";
-/** Where k3s keeps its certificate authorities. */
+/** A key like the one in which k3s keeps its certificate authorities. */
 const bootstrapKey = "/bootstrap/0123456789ab";
 
 /** The state that kine had when it was exported. */
@@ -37,7 +37,7 @@ interface Origin {
   readonly objects: ReadonlyMap<string, Message>;
 }
 
-/** Runs both moves, and returns the exit code. */
+/** Runs the migrations to a Raft member and to a journal server, and returns the exit code. */
 export const main = defineSuite({
   name: "kine",
   options: { kine: "kine" },
@@ -163,7 +163,7 @@ async function checkMoved({ defer }: Resources, { origin, url }: { origin: Origi
   for (const [name, object] of origin.objects) assert.deepEqual(objects.get(name), object);
   assert.ok(!objects.has("/api/v1/configmaps/default/map-1"), "a deleted object has come back");
 
-  // A client's resourceVersion from before the move is good for exactly one update.
+  // An update with a resourceVersion from before the migration must succeed once, and then fail with a conflict.
   const body = { ...origin.objects.get("/api/v1/configmaps/default/map-0"), data: { moved: "yes" } };
   const update = { method: "PUT", path: `${namespace}/configmaps/map-0`, body };
   await send(apiServer, update);

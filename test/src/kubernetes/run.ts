@@ -1,5 +1,5 @@
 /**
- * A Kubernetes control plane through an upgrade and a corrupt store. Three members of the latest release, with mutual TLS and
+ * Tests a Kubernetes control plane with an upgrade and a corrupt store. Three members of the latest release, with mutual TLS and
  * authentication, serve a real kube-apiserver under load. They are upgraded one at a time; on the way one member's store is corrupted and
  * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal.
  */
@@ -81,7 +81,7 @@ async function upgradeUnderLoad({ dir, defer, print }: CheckContext, random: See
   return `${load.acknowledged} acknowledged writes, none lost; ${load.failed} failed; hash ${hash} on all members`;
 }
 
-/** Both users log in by the common name of their certificate. kube-apiserver compacts, which takes the role root. */
+/** Enables authentication with two users that log in by certificate common name. kube-apiserver needs the root role to compact. */
 async function enableAuth(member: ClusterMember, etcdctl: Etcdctl): Promise<void> {
   await etcdctl(member, ["role", "add", "root"]);
   for (const user of ["root", "kube-apiserver"]) {
@@ -99,7 +99,7 @@ async function corruptAndRebuild(
   const store = join(member.dataDir, "member/store");
   const files = readdirSync(store, { recursive: true, encoding: "utf8" }).map((name) => join(store, name));
   const [file = ""] = files.sort((left, right) => statSync(right).size - statSync(left).size);
-  // One byte in every page of the second half: a single one might land in free space.
+  // Flip one byte in every page of the file's second half, because a single flipped byte might land in free space.
   const content = readFileSync(file);
   for (let page = Math.floor(content.length / pageBytes / 2); (page + 1) * pageBytes <= content.length; page++)
     content[page * pageBytes + random.below(pageBytes)]! ^= 0xff;

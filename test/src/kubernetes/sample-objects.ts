@@ -1,4 +1,4 @@
-/** Objects of many kinds for a real kube-apiserver. Between them they have every type of field that has a JSON form of its own. */
+/** Objects of many kinds for a real kube-apiserver. Together they cover every field type that has a special JSON encoding. */
 
 const labels = { app: "web" };
 const selector = { matchLabels: labels };

@@ -8,7 +8,7 @@ import { connect } from "node:http2";
 import { setTimeout as sleep } from "node:timers/promises";
 import { KeyValue, RangeRequest, RangeResponse, RangeStreamResponse } from "@etcd-ts/proto";
 
-/** Counts of the bytes that were read. */
+/** The result of reading all keys: byte and key counts, key order, gRPC status and duration. */
 export interface ReadFigures {
   readonly bytes: number;
   readonly announcedBytes: number;
@@ -35,7 +35,7 @@ class FieldScanner {
     this.#held = bytes.subarray(at);
   }
 
-  /** Handles a field. Returns the offset of the next one, or 0 if the field is incomplete. */
+  /** Scans the protobuf field at offset `at`. Returns the offset of the next one, or 0 if the field is incomplete. */
   #field(bytes: Buffer, at: number): number {
     const { value, end } = varint(bytes, at + 1);
     if (end === 0) return 0;
@@ -63,7 +63,7 @@ function varint(bytes: Buffer, at: number): { value: number; end: number } {
   return { value: 0, end: 0 };
 }
 
-/** Passes on the bodies of gRPC messages as they arrive. */
+/** Strips the gRPC framing from a response, and passes the message bodies to a `FieldScanner` as they arrive. */
 class MessageScanner {
   bytes = 0;
   announcedBytes = 0;

@@ -135,7 +135,7 @@ async function addWatchers(
   return `${count} watchers in ${took}: ${memory} MB; from a put to its event ${median.toFixed(1)} ms at the median`;
 }
 
-/** Grants leases, then as many that expire at once, and measures the time until the last of these is gone. */
+/** Measures the memory of `count` long leases. Then grants `count` short leases, and measures how late the last one expires. */
 async function grantLeases(
   server: ServerProcess,
   { client, count }: { client: GrpcClient; count: number },

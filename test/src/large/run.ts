@@ -1,5 +1,5 @@
 /**
- * Loads a server with large values and reads all of them in one response during small calls. Reports the latency of
+ * Loads a server with large values and reads all of them in one response while small calls run. Reports the latency of
  * those calls and the server's memory growth, also with several readers, a slow reader, and RangeStream. It checks only
  * what must hold on any machine: complete responses and bounded memory.
  */
@@ -100,7 +100,7 @@ interface Outcome {
 function complaintsOf({ reads, stalls, growthMib }: Outcome, plan: Plan): string[] {
   const complaints: string[] = [];
   for (const { bytes: got, announcedBytes, kvs, isInOrder, status } of reads) {
-    // Besides the loaded keys, there is at most the one that is put concurrently.
+    // Besides the loaded keys, the response may contain the one key that `StallMeter` puts.
     const isWhole =
       got === announcedBytes && status === "0" && isInOrder && (kvs === plan.count || kvs === plan.count + 1);
     if (!isWhole)

@@ -18,11 +18,11 @@ export interface Latencies {
   readonly maxMs: number;
 }
 
-/** Latencies that were measured while something else ran. */
+/** The latencies that a `StallMeter` measured between `start` and `stop`. */
 export interface StallFigures {
   readonly puts: Latencies;
   readonly heartbeats: Latencies;
-  /** Longest delay of the measuring process itself. */
+  /** Longest event loop delay of the measuring process itself. */
   readonly ownMaxMs: number;
 }
 
@@ -69,7 +69,7 @@ export class StallMeter {
   }
 }
 
-/** A plain client; the caller closes it. */
+/** Opens a gRPC connection without TLS. The caller must close the returned client. */
 export function open(endpoint: string): GrpcClient {
   const [host = "", port = ""] = endpoint.split(":");
   const stream = new NodeByteStream(connect(Number(port), host));

@@ -29,7 +29,7 @@ const declaringCall = /\.(counter|gauge|histogram)(?:Of)?$/;
 
 /**
  * Returns the metrics that the file declares. Names and help texts may pass through constants, templates, loops over array literals
- * and functions of the same file. Throws, with the place, for anything else, so that no metric is left out silently.
+ * and functions of the same file. Throws, with the file and line, for anything else, so that no metric is left out silently.
  */
 export function findMetricDeclarations(path: string, text: string): MetricDeclaration[] {
   if (!/\.(counter|gauge|histogram)(Of)?\(/.test(text)) return [];
@@ -91,7 +91,7 @@ class MetricsFile {
       .map((call) => owner.parameters.map((one, at) => [one, call.arguments[at] ?? one.initializer ?? call]));
   }
 
-  /** Follows names, members and calls until it reaches an expression that is none of them. */
+  /** Follows identifiers, property accesses, casts and parentheses, and returns the first expression that is none of these. */
   #resolve(node: ts.Expression, bound: Bindings): ts.Expression {
     if (ts.isAsExpression(node) || ts.isNonNullExpression(node) || ts.isParenthesizedExpression(node))
       return this.#resolve(node.expression, bound);

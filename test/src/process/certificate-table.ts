@@ -5,22 +5,22 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 interface Certificate {
-  /** Default: its position in the chain. */
+  /** The common name (CN) of the subject. Default: the certificate's position in the chain. */
   readonly name?: string;
   /** Extensions in OpenSSL's syntax, which replace the defaults. */
   readonly extensions?: Readonly<Record<string, string>>;
   readonly days?: number;
   readonly digest?: string;
   readonly rsaBits?: number;
-  /** Whether it is in the CA file. Default: only the first of a chain. */
+  /** Whether it is in the CA file. Default: true only for the root. */
   readonly isTrusted?: boolean;
-  /** Whether it is sent in the handshake. Default: unless it is the first of a chain. */
+  /** Whether it is sent in the handshake. Default: true for all but the root. */
   readonly isSent?: boolean;
 }
 
 interface Row {
   readonly validAs: "both" | "server" | "client" | "neither";
-  /** From the root to the leaf. */
+  /** The certificates, in order from the root to the leaf. */
   readonly chain: readonly Certificate[];
 }
 

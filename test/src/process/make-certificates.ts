@@ -18,13 +18,13 @@ export async function makeCa(dir: string, name: string): Promise<void> {
   await openssl("req", "-x509", ...newKey, ...files, "-days", "2", "-subj", `/CN=${name}`);
 }
 
-/** How a certificate differs from an ordinary one of this machine. */
+/** Options of `makeCert`. By default a certificate is valid for loopback, for two days. */
 export interface CertOptions {
   /** Subject alternative names (SANs) in openssl's syntax; default: those of loopback. */
   readonly names?: string;
   /** Days until it expires. A negative number creates an expired certificate. */
   readonly days?: number;
-  /** Its subject as openssl writes it; default: the common name `NAME`. */
+  /** The subject in openssl's syntax; default: the common name `NAME`. */
   readonly subject?: string;
 }
 

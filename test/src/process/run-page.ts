@@ -5,7 +5,7 @@ import { binFolder, runProgram } from "../harness/index.ts";
 
 const mark = "--- next ---";
 
-/** The section to run (default: the whole page), and the surroundings of the shell. */
+/** The section to run (default: the whole page), and the shell's working directory and environment. */
 export interface PageRun {
   readonly heading?: string;
   readonly cwd: string;
@@ -14,7 +14,7 @@ export interface PageRun {
   readonly adapt?: (command: string) => string;
 }
 
-/** Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. Returns their number. */
+/** Runs the examples of a page in `docs/`, and fails unless each prints what the page shows. Returns the number of examples. */
 export async function runPage(name: string, { heading, cwd, env, adapt = (same) => same }: PageRun): Promise<number> {
   const page = readFileSync(new URL(`../../../docs/${name}`, import.meta.url), "utf8");
   const text = heading === undefined ? page : page.split(/^## /m).find((section) => section.startsWith(heading));
@@ -40,7 +40,7 @@ export async function runPage(name: string, { heading, cwd, env, adapt = (same) 
   return examples.length;
 }
 
-/** Padding in tables may differ: a column is as wide as its longest text, and one member ID in sixteen lacks a digit. */
+/** Returns a pattern for the output that the page shows. Table padding may differ, because one member ID in 16 is a digit shorter. */
 function patternOf(shown: string): RegExp {
   const parts = shown
     .split("…")

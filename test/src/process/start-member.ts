@@ -4,15 +4,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdProcess } from "../harness/index.ts";
 
-/** A URL on any free port. */
+/** A loopback URL with port 0, for which the system chooses a free port. */
 export const anyPortUrl = "http://127.0.0.1:0";
 
-/** Flags for a member in a directory, on any free ports. */
+/** Returns the flags for a member with this data directory that listens on free ports. */
 export function memberFlags(dataDir: string, more: readonly string[] = []): string[] {
   return [...memberFlagsAt(dataDir, anyPortUrl), ...more];
 }
 
-/** Flags for a member that serves clients at a given URL. */
+/** Returns the flags for a member that serves clients at a given URL. */
 export function memberFlagsAt(dataDir: string, clientUrl: string): string[] {
   const client = ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl];
   return ["--data-dir", dataDir, ...client, "--listen-peer-urls", anyPortUrl];
@@ -33,12 +33,12 @@ interface Undo {
   after(run: () => unknown): void;
 }
 
-/** A directory that is removed after the test. */
+/** Creates a temporary directory that is removed after the test, and returns its path. */
 export function freshDirectory(test: Undo): string {
   const path = mkdtempSync(join(tmpdir(), "etcd-process-"));
   const remove = () => rmSync(path, { recursive: true, force: true });
   test.after(() => {
-    // A server that a later hook stops may still write here, and an error would skip that hook.
+    // Removal can fail if a server that a later hook stops is still writing here. Throwing would skip that hook, so retry at exit.
     try {
       remove();
     } catch {

@@ -16,12 +16,12 @@ import {
   type TlsFiles,
 } from "../harness/index.ts";
 
-/** The place and the programs of a `GeneratedCluster`. */
+/** The directory and the programs that a `GeneratedCluster` uses. */
 export interface GeneratedClusterOptions {
   readonly dir: string;
   /** The folder with `etcd`, `etcdctl` and `etcdutl`. Default: that of the working tree. */
   readonly programs?: string;
-  /** The command that runs every program, for example as another user. */
+  /** A command prefix for every program, for example to run it as another user. */
   readonly via?: readonly string[];
 }
 
@@ -55,7 +55,7 @@ export class GeneratedCluster {
     return outputOf(await this.#run(command, { ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" }));
   }
 
-  /** Returns where the copy of a member's or user's folder is. */
+  /** Returns the path of the host's copy of a member's or user's folder. */
   copyOf(folder: string): string {
     return join(this.#options.dir, "other host", folder);
   }
@@ -80,7 +80,7 @@ export class GeneratedCluster {
     return { ca: join(tls, "ca.crt"), cert: join(tls, "client.crt"), key: join(tls, "client.key") };
   }
 
-  /** Starts a member from the copy of its folder. `via` precedes the cluster's own. */
+  /** Starts a member from the copy of its folder. The command prefix `via` comes before `GeneratedClusterOptions.via`. */
   start(name: string, via: readonly string[] = []): EtcdProcess {
     const member = new EtcdProcess(["--config-file", join(this.copyOf(name), "etcd.yaml")], {
       binary: this.#program("etcd"),
@@ -120,7 +120,7 @@ function outputOf({ code, stdout, stderr }: Finished): string {
   return stdout;
 }
 
-/** Puts a key over a new connection, with the files as they are now. Without files, it uses no TLS. It never retries. */
+/** Puts a key over a new connection, reading the certificate files afresh. Without `files`, it uses no TLS. It never retries. */
 export async function putOnce(
   endpoint: string,
   { files, key }: { files: TlsFiles | undefined; key: string },

@@ -9,7 +9,7 @@ import { type GeneratedCluster, putOnce } from "./generated-cluster.ts";
 
 const pollMs = 25;
 
-/** Returns the files with which a member's own certificate would be presented to a client port. */
+/** Returns the TLS files of a client that presents a member's own server or peer certificate to a client port. */
 export function memberFiles(
   cluster: GeneratedCluster,
   { name, certificate }: { name: string; certificate: "server" | "peer" },

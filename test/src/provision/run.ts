@@ -1,6 +1,6 @@
 /**
- * `npm run suite -- init`: one `etcdutl init` and one command on each of three hosts, which are network namespaces, as a user who is not
- * root. It must be started as root. `--programs FOLDER` names an unpacked release, and `--etcdctl BINARY` Go's etcdctl.
+ * `npm run suite -- init`: runs `etcdutl init`, then starts a member in each of three network namespaces, all as an unprivileged
+ * user. The suite must be started as root. `--programs FOLDER` names an unpacked release, and `--etcdctl BINARY` Go's etcdctl.
  */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -26,7 +26,7 @@ const names = ["m1", "m2", "m3"];
 const writerPauseMs = 1000;
 const nobody = 65_534;
 const asNobody = ["setpriv", `--reuid=${nobody}`, `--regid=${nobody}`, "--clear-groups"];
-/** The host of the member with a number, in each form that `init` accepts. */
+/** For each host form that `etcdutl init` accepts, a function from a member's number to its host. */
 const hostForms = {
   IPv4: (number: number) => `10.77.0.${number}`,
   IPv6: (number: number) => `[fd77::${number}]`,

@@ -1,5 +1,5 @@
 /**
- * `etcd grpc-proxy start` as a process of its own, on a free port.
+ * Runs `etcd grpc-proxy start` as a child process, on a free port.
  */
 import { bin, freePorts, Program } from "../harness/index.ts";
 
@@ -8,7 +8,7 @@ export interface ProxyProcess {
   /** Host and port for clients. */
   readonly endpoint: string;
   readonly program: Program;
-  /** Shuts it down gracefully; resolves to its exit code. */
+  /** Shuts the proxy down gracefully; resolves to its exit code. */
   stop(): Promise<number | null>;
 }
 

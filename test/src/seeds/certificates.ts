@@ -1,6 +1,6 @@
 /**
  * Regenerates the certificates of etcd 0.2's `fixtures/ca` with openssl: a CA, a server and a client key pair signed by
- * it, and the chain that curl trusts. The client's allows client authentication, as the document requires.
+ * it, and the chain that curl trusts. The client's certificate allows client authentication, as the document requires.
  */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";

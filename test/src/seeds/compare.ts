@@ -16,7 +16,7 @@ const ttlToleranceSeconds = 2;
 
 /** The options of a comparison with a document. */
 export interface Comparing {
-  /** Added to every index of the document. */
+  /** Offset that is added to every v2 index in the document before comparing. */
   readonly shift: number;
   /** Whether the order of a listing must match too. */
   readonly isSorted: boolean;

@@ -59,7 +59,7 @@ class ChapterRun {
     const server = this.#terminal.start(start, url);
     this.#servers.set(as, server);
     if (needsNext) return;
-    // Servers that were waiting for this one become ready only now.
+    // Wait for every running server, because those started with `needsNext` can become ready only now.
     for (const one of this.#servers.values()) {
       if (one !== server && !one.alive) continue;
       await this.#until(`${one.url} listens`, async () => {

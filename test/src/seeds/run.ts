@@ -65,7 +65,7 @@ export const main = defineSuite({
   },
 });
 
-/** Runs this suite again in a network namespace. Its artifacts become part of this run's. */
+/** Runs this suite in a child process in a new network namespace. The child's artifacts become part of this run's. */
 async function runIsolated(
   { print }: CheckContext,
   { args, verbose }: { args: readonly string[]; verbose: boolean },

@@ -9,7 +9,7 @@ import { type Chapter, given, type Json, type Seed, type Start, type Step } from
 const url = "http://127.0.0.1:2379";
 const start: Start = { start: "./bin/etcd", as: "etcd", url };
 const expiration = "2013-12-04T12:01:21.874888581-08:00";
-/** Headers expected on every response of the keys API. */
+/** Headers expected on every successful response of the keys API. */
 const indexHeaders = {
   "Content-Type": "application/json",
   "X-Etcd-Index": /^\d+$/,

@@ -34,14 +34,14 @@ export class Inbox {
 
   constructor(call: ClientReadableStream<Message>) {
     call.on("data", (message: Message) => this.messages.push(message));
-    // The status event reports errors too.
+    // Ignore `error` events, because the `status` event reports the same errors.
     call.on("error", () => {});
     call.on("status", (status: StatusObject) => {
       this.status = status;
     });
   }
 
-  /** Removes and returns the first messages that match, by default all. */
+  /** Removes and returns up to `countMax` messages that match. By default it takes all messages. */
   take(matches: (message: Message) => boolean = () => true, countMax = Infinity): Message[] {
     const taken = this.messages.filter(matches).slice(0, countMax);
     this.messages = this.messages.filter((message) => !taken.includes(message));

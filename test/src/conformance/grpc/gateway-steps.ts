@@ -13,7 +13,7 @@ interface LineStream {
   linesRead: number;
 }
 
-/** The HTTP requests of one run of a scenario. Disposal cancels the streams. */
+/** Executes the HTTP steps of one run of a scenario. Disposal cancels the streams. */
 export class GatewaySteps {
   readonly #origin: string;
   readonly #variables: Variables;

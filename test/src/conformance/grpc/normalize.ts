@@ -15,7 +15,7 @@ const url: Rule = (text, variables) => variables.url(text);
 const hash: Rule = (text, variables) => variables.name("H", text);
 const anyPositive: Rule = (text) => (BigInt(text) > 0n ? "<int>" : text);
 
-/** The fields whose values the server chooses. */
+/** Map from each `Message.field` whose value the server chooses to the function that returns its recorded form. */
 const rules: Readonly<Record<string, Rule>> = {
   "KeyValue.lease": lease,
   "LeaderKey.lease": lease,
@@ -52,11 +52,11 @@ export const revisionFields: ReadonlySet<string> = new Set([
   "rev",
 ]);
 
-/** Recordings omit fields with these values. */
+/** Protobuf default values. Recordings omit the fields that have one of them. */
 const defaults = new Set<Json>(["", "0", 0, false]);
 const literalBytesMax = 2048;
 
-/** Returns the recorded form of a message of the type. */
+/** Returns the recorded form of a message of the protobuf type `type`. */
 export function normalizeMessage(
   message: Message,
   { type, variables }: { type: protobuf.Type; variables: Variables },
@@ -90,7 +90,7 @@ export function inStableOrder(items: Json[], field: string): Json[] {
   return field === "keys" ? sortedBy(items, (item) => JSON.stringify(item)) : items;
 }
 
-/** Marks a positive remaining TTL as approximate. */
+/** Returns a remaining TTL with the prefix `~`, which marks it as approximate. A TTL that is not positive is returned unchanged. */
 export function approximateTtl(seconds: string): string {
   return BigInt(seconds) > 0n ? `~${seconds}` : seconds;
 }
@@ -120,7 +120,7 @@ function normalizeValue(
   return rules[name]?.(String(value), variables) ?? (value as Json);
 }
 
-/** A complete header of this member is recorded as its revision alone. */
+/** Returns the recorded form of a header: only its revision if it has a Raft term and the server's own cluster and member IDs. */
 function normalizeHeader(header: Header, variables: Variables): Json {
   const revision = variables.revision(header.revision);
   const isOwnCluster = header.cluster_id === variables.start.cluster_id;

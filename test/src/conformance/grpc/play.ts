@@ -12,7 +12,7 @@ import { StreamSteps } from "./stream-steps.ts";
 import { UnarySteps } from "./unary-steps.ts";
 import { Variables } from "./variables.ts";
 
-/** Further failures of a scenario mostly follow from the first ones, and each may take a timeout. */
+/** Number of failed steps after which a scenario stops. Later failures mostly follow from these, and each may wait for a timeout. */
 const failedStepsMax = 5;
 
 /** Resets the server and replays a scenario. Returns a result for each step that has a response. */
@@ -55,7 +55,7 @@ export async function recordGrpc(scenario: GrpcScenario, endpoint: string): Prom
   return { ...scenario, steps };
 }
 
-/** Yields the normalized response of each step, or `{ exception }`, which matches no recording. */
+/** Runs the steps and yields each normalized response. A step that throws yields `{ exception }`, which matches no recording. */
 async function* play(
   steps: readonly Step[],
   endpoint: string,

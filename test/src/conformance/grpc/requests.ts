@@ -5,7 +5,7 @@ import type { CallMetadata } from "./scenario.ts";
 import type { Message, Value } from "./schema.ts";
 import type { Variables } from "./variables.ts";
 
-/** Returns a message of the type. Throws if the request has a field that the type lacks. */
+/** Builds a message of the protobuf type `type` from a recorded request. Throws if the request has a field that the type lacks. */
 export function buildMessage(
   request: Json,
   { type, variables }: { type: protobuf.Type; variables: Variables },

@@ -25,7 +25,7 @@ export async function reset(connection: Connection): Promise<Header> {
     await call("Maintenance.Alarm", { ...alarm, action: "DEACTIVATE" });
   for (const name of await list<string>("Auth.UserList", "users")) await call("Auth.UserDelete", { name });
   for (const role of await list<string>("Auth.RoleList", "roles")) await call("Auth.RoleDelete", { role });
-  // A lease may expire in between.
+  // Ignore errors, because a lease may expire between being listed and being revoked.
   for (const lease of await list("Lease.LeaseLeases", "leases")) await attempt("Lease.LeaseRevoke", lease);
   for (const { ID } of await list<{ ID: string }>("Cluster.MemberList", "members")) {
     if (ID !== self.member_id) await call("Cluster.MemberRemove", { ID });

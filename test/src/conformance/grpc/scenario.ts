@@ -12,9 +12,9 @@ export type Call = CallMetadata & { rpc: string; req?: JsonObject; authority?: s
 type Actions = {
   /** Makes a unary call and waits for the response. */
   call: Call;
-  /** Repeats a call until the response has the value at the path. */
+  /** Repeats a call until the response has the value given in `until` at the path given in `until`. */
   poll: Call & { until: [path: string, value: Json] };
-  /** Makes a unary call with an encoded request. */
+  /** Makes a unary call whose request is the raw bytes in `b64`. */
   raw: CallMetadata & { path: string; b64?: string };
   /** Downloads a snapshot, and reports its framing and checksum. */
   snapshot: CallMetadata;
@@ -33,13 +33,13 @@ type Actions = {
   /** Opens a server stream with the request `req`. */
   sopen: Call & { id: string };
   send: { id: string; msg: JsonObject };
-  /** Takes the next `n` messages, optionally those of one watch, or sorted by watch ID. */
+  /** Takes the next `n` messages of a stream. `watch` selects those of one watch ID, and `sort` orders them by watch ID. */
   recv: { id: string; n: number; watch?: number | string; sort?: boolean };
   /** Takes the events of one watch, however they are batched. The recorder waits for `idle` ms of silence. */
   events: { id: string; watch: number | string; idle?: number };
   /** Like `events`, for every watch of several streams. */
   sync: { ids: string[]; idle?: number };
-  /** Collects the responses that arrive within the time, usually none. */
+  /** Waits for `ms` and returns the stream's unread responses, of which there are usually none. */
   quiet: { id: string };
   /** Closes the sending side of a stream. */
   close: { id: string };
@@ -62,7 +62,7 @@ type Actions = {
   /** Takes the next `n` lines of a gateway stream. */
   hrecv: { id: string; n: number };
   hclose: { id: string };
-  /** Reports the types of the named metrics. */
+  /** Reports the Prometheus type of each named metric on `/metrics`. */
   metrics: { names: string[] };
 
   sleep: { ms: number };
@@ -96,7 +96,7 @@ export function saveGrpcScenario(folder: string, scenario: GrpcScenario): void {
   saveDocument(join(folder, "golden"), scenario);
 }
 
-/** Expands `{"$kv": […]}`, which lists the `keyValueFields` with revisions as offsets. */
+/** Expands `{"$kv": […]}` to a KeyValue. The list holds the values of `keyValueFields`, with revisions relative to the start. */
 function expandKeyValue(value: Json): Json {
   const items = isObject(value) && value["$kv"];
   if (!Array.isArray(items)) return undefined;

@@ -21,7 +21,7 @@ export interface Method extends Codec<Message> {
   readonly response: protobuf.Type;
 }
 
-/** Parses files that together define every type that they use. Imports are not followed. */
+/** Parses `.proto` files into one schema. Imports are not followed, so `names` must list every file that is needed. */
 export function parseSchema(folder: URL, names: readonly string[]): protobuf.Root {
   const root = new protobuf.Root();
   for (const name of names)

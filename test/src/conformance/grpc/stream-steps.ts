@@ -16,12 +16,12 @@ const eventsOf = (message: Message): Message[] => message["events"] as Message[]
 const hasEventsOf = (watchId: string) => (message: Message) =>
   watchIdOf(message) === watchId && eventsOf(message).length > 0;
 
-/** The gRPC streams of one run of a scenario. Disposal cancels them. */
+/** Executes the gRPC stream steps of one run of a scenario. Disposal cancels the streams. */
 export class StreamSteps {
   readonly #connection: Connection;
   readonly #variables: Variables;
   readonly #streams = new Map<string, Stream>();
-  /** Includes the streams without an ID, or whose ID was reused. */
+  /** Every stream opened so far, including those that are not in `#streams` because they have no ID or their ID was reused. */
   readonly #opened: Stream[] = [];
 
   constructor(connection: Connection, variables: Variables) {

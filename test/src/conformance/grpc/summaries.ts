@@ -1,4 +1,4 @@
-/** The recorded form of streams that a server may split into messages as it likes: watch events and snapshots. */
+/** Summarizes watch events and snapshots in a form that does not depend on how the server splits them into messages. */
 import { createHash } from "node:crypto";
 import type { Json } from "../json.ts";
 import { normalizeMessage } from "./normalize.ts";

@@ -14,7 +14,7 @@ interface BackgroundCall {
   outcome?: Outcome;
 }
 
-/** The unary calls of one run of a scenario. Disposal cancels those in the background. */
+/** Executes the unary gRPC steps of one run of a scenario. Disposal cancels the background calls. */
 export class UnarySteps {
   readonly #connection: Connection;
   readonly #variables: Variables;

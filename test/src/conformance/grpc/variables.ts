@@ -13,7 +13,7 @@ type Kind = "L" | "M" | "T" | "H";
 
 /** The minimum length of an ID that is replaced in error messages. A shorter number could match by chance. */
 const idDigitsMin = 6;
-/** A lease ID that a server chooses is larger than this. */
+/** The largest 32-bit unsigned integer. Lease IDs that a server generates are assumed to be larger. */
 const uint32Max = 0xffff_ffffn;
 
 const hexOf = (decimal: string): string => BigInt.asUintN(64, BigInt(decimal)).toString(16);
@@ -70,7 +70,7 @@ export class Variables {
     return offset < 0n ? `R${offset}` : `R+${offset}`;
   }
 
-  /** Names the lease ID at the end of a lock or election key. An unknown ID gets a name only if `mayNameLease` is set. */
+  /** Replaces the lease ID at the end of a lock or election key with its variable. An unknown ID is replaced only if `mayNameLease`. */
   key(key: string, mayNameLease: boolean): string {
     return key.replace(/\/([0-9a-f]{1,16})$/, (suffix, hex: string) => {
       const id = BigInt.asIntN(64, BigInt(`0x${hex}`));
@@ -81,7 +81,7 @@ export class Variables {
     });
   }
 
-  /** Names the known member and lease IDs in an error message. */
+  /** Replaces the known member and lease IDs in an error message with their variables. */
   errorText(message: string): string {
     let text = message;
     for (const [id, name] of [...this.#names.M, ...this.#names.L]) {

@@ -51,7 +51,7 @@ function lookUp(name: string, context: Context): Json {
   return separator === "." ? valueAt(parseJson(response.text), part) : shorthandValue(response, part);
 }
 
-/** Shorthands work in every dialect, whether its responses are flat or have a `node`. */
+/** Returns the part of a response that a shorthand such as `mi` names. Handles both flat responses and those with a `node`. */
 function shorthandValue(response: Exchange, shorthand: string): Json {
   const body = parseJson(response.text);
   const field = (name: string) => valueAt(body, `node.${name}`) ?? valueAt(body, name);

@@ -13,7 +13,7 @@ import type { Expected } from "./recording.ts";
 interface Comparison {
   /** The store's index at the start of the scenario. */
   readonly base: number;
-  /** Also compares the order of fields and the trailing newline. */
+  /** Whether to also compare the order of fields and the trailing newline. */
   readonly isStrict: boolean;
 }
 

@@ -26,12 +26,12 @@ export function mergeResponses(responses: readonly Observed[], bases: Bases): Om
   };
 }
 
-/** Returns the value if it is the same in all runs. */
+/** Returns the value that all runs have in common, or `undefined` if they differ. */
 function shared<Value>(values: readonly Value[]): Value | undefined {
   return values.every((value) => value === values[0]) ? values[0] : undefined;
 }
 
-/** Returns the distance from the base index if it is the same in all runs. */
+/** Returns the offset of each run's value from that run's base index, or `undefined` if the offsets differ. */
 function sharedOffset(values: readonly Json[], bases: Bases): number | undefined {
   return shared(bases.map((base, run) => Number(values[run]) - base));
 }

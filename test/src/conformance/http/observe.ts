@@ -9,7 +9,7 @@ import type { HttpStep, Target } from "./scenario.ts";
 export interface Observed {
   readonly status: number | "error";
   readonly headers: JsonObject;
-  /** `~` if `X-Etcd-Index` is not a number. */
+  /** The value of the `X-Etcd-Index` header, or `~` if it is not a number. */
   readonly index: number | "~" | undefined;
   readonly isComplete: boolean | undefined;
   readonly body: Body | undefined;
@@ -32,10 +32,10 @@ const exactHeaders = [
   "access-control-allow-headers",
   "www-authenticate",
 ];
-/** Only the presence of these is compared. */
+/** Headers whose presence is compared, but not their value. */
 const opaqueHeaders = ["x-raft-index", "x-raft-term", "x-etcd-cluster-id"];
 const rfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/;
-/** An expiration before this time is taken for Go's zero time, and is compared literally. */
+/** Earliest time that counts as a real expiration. An earlier one is assumed to be Go's zero time, and is compared literally. */
 const expirationMinMs = Date.UTC(2000, 0);
 
 /** Returns the normalized form of what has arrived of a response. */

@@ -120,7 +120,7 @@ async function awaitResponse(name: string, { step, session }: { step: HttpStep; 
   const { exchange } = started;
   const hasEvents = () => step.events !== undefined && documentsOf(exchange.text).length >= step.events;
   const isInTime = await waitUntil(() => exchange.isEnded || hasEvents(), step.ms ?? 3000);
-  // Surplus events, or the end of the stream, get time to arrive.
+  // Wait briefly, so that unexpected extra events or the end of the stream are noticed.
   if (isInTime) await waitUntil(() => exchange.isEnded, 120);
 
   const response = observe(exchange, { step: { ...started.step, ...step }, context: session });

@@ -12,16 +12,16 @@ export type Body = { json?: Json; documents?: Json; text?: Json };
 
 /** The recorded response to one step. Headers and body may contain the patterns of `compare.ts`. */
 export interface Expected {
-  /** The position in the scenario, from 1. */
+  /** The step's position in the scenario, counted from 1. */
   readonly step: number;
-  /** 0 if the headers had not arrived or the status varied. `error` if etcd dropped the connection. */
+  /** The HTTP status code. It is 0 if the headers had not arrived or the status varied, and `error` if etcd dropped the connection. */
   readonly status: number | "error";
   readonly headers: JsonObject | undefined;
   /** `X-Etcd-Index`: an offset from the base index, `=N` for exactly N, `~` for any value, or `?` if it is optional. */
   readonly index: number | string | undefined;
   /** Whether an awaited response had ended; `undefined` accepts both. */
   readonly isComplete: boolean | undefined;
-  /** If `undefined`, any body is accepted. */
+  /** The expected body. If it is `undefined`, any body is accepted. */
   readonly body: Body | undefined;
   readonly endsInNewline: boolean;
 }
@@ -94,7 +94,7 @@ export function saveHttpRecording(folder: string, { dialect, scenario, responses
   saveDocument(join(folder, "golden", dialect), stored);
 }
 
-/** Expands `PUT ~/a|FORM|SAVE`, where `~` is `/v2/keys`, and a NUL stands for no form. */
+/** Expands a step that is abbreviated as `PUT ~/a|FORM|SAVE`, where `~` is `/v2/keys`, and a NUL stands for no form. */
 function expandStep(step: HttpStep | string): HttpStep {
   if (typeof step !== "string") return step;
 
@@ -131,7 +131,7 @@ function abbreviateResponse(response: Expected, headerSets: readonly string[]): 
   };
 }
 
-/** `"@5"` stands for `{"$i": 5}`, so a literal leading `@` is doubled. */
+/** Expands the abbreviation `"@5"` to `{"$i": 5}`, and unescapes a leading `@@` to `@`. */
 function expandIndex(value: Json): Json {
   if (typeof value !== "string") return undefined;
   return /^@-?\d+$/.test(value) ? { $i: Number(value.slice(1)) } : value.replace(/^@@/, "@");

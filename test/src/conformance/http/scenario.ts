@@ -26,36 +26,36 @@ export interface HttpStep extends Restriction {
   readonly form?: string | undefined;
   readonly json?: Json;
   readonly raw?: string;
-  /** `null` removes a default header. */
+  /** Additional request headers. A value of `null` removes a default header. */
   readonly headers?: Readonly<Record<string, string | null>>;
   /** Credentials for basic authentication, as `user:password`. */
   readonly auth?: string;
   readonly on?: "peer";
   readonly timeout?: number;
-  /** Sends the request this many times, and compares the last response. */
+  /** Number of times to send the request. Only the last response is compared. */
   readonly repeat?: number;
-  /** Names the response for the templates of later steps. */
+  /** Name under which the response is saved for the templates of later steps. */
   readonly save?: string | undefined;
 
-  /** Names the request for `await`. The scenario waits at most `settle` ms for the headers, then `after` ms more. */
+  /** Name of a background request, for a later `await`. The step waits up to `settle` ms for the headers, then `after` ms more. */
   readonly bg?: string;
   readonly settle?: number;
   readonly after?: number;
-  /** `await` ends with the response, after `ms`, or after `events` documents. It then disconnects, unless `keepOpen` is set. */
+  /** Timeout of `await`, which ends earlier if the response ends or has `events` documents. It then disconnects, unless `keepOpen`. */
   readonly ms?: number;
   readonly events?: number;
   readonly keepOpen?: boolean;
 
-  /** Sends the request without comparing its response. */
+  /** Whether to send the request without comparing its response. */
   readonly quiet?: boolean;
-  /** Compares only the status and headers. */
+  /** Whether to compare only the status and headers. */
   readonly skipBody?: boolean;
-  /** Compares only JSON types, except in the fields that `keep` names. */
+  /** Whether to compare only the JSON types of values, except in the fields that `keep` names. */
   readonly shape?: boolean;
   readonly keep?: readonly string[];
-  /** Compares numbers as differences from this saved response. */
+  /** Name of a saved response whose numbers are subtracted from those in this step's response before comparing. */
   readonly delta?: string;
-  /** Whether lists of objects keep their order. Default: if the request has `sorted=true`. */
+  /** Whether lists of objects keep their order. By default they do if the request has `sorted=true`. */
   readonly ordered?: boolean;
 }
 
@@ -63,14 +63,14 @@ export interface HttpStep extends Restriction {
 export interface HttpScenario extends Restriction {
   readonly name: string;
   readonly desc?: string;
-  /** Lower numbers run first. Default: 50. */
+  /** Position in the replay order: scenarios with lower numbers run first. Default: 50. */
   readonly order?: number;
-  /** A scenario of lower `order` whose leftover state this one depends on. It is always played first. */
+  /** Name of a scenario of lower `order` whose leftover state this scenario depends on. The named scenario is always played first. */
   readonly follows?: string;
-  /** Needs a server of its own, with the flags in `args`. */
+  /** Whether the scenario needs a server of its own, started with the flags in `args`. */
   readonly isolated?: boolean;
   readonly args?: Readonly<Partial<Record<Dialect, string>>>;
-  /** Records the indexes of a new server literally. */
+  /** Whether indexes are recorded as absolute values on a new server, not as offsets from the base index. */
   readonly absolute?: boolean;
   /** Hidden keys to delete afterwards. */
   readonly cleanup?: readonly string[];
