@@ -16,7 +16,7 @@ const sections = [
   ["Functions and constants", ReflectionKind.Function | ReflectionKind.Variable],
 ];
 
-// Exported for the gRPC proxy and the embedded server. The page leaves out these types, and the members that use them.
+// Matches the types exported only for the gRPC proxy and the embedded server. The page omits them and the members that use them.
 const plumbing =
   /\b(Caller|ClientPorts|ClockJumps|Interval|KeySpace|StreamCall|StreamListener|Subscription|Target|Transport|WatchHub|WatchListener)\b/;
 
@@ -54,7 +54,7 @@ async function readDeclarations(entry) {
   return project.children.toSorted((one, two) => one.name.localeCompare(two.name, "en"));
 }
 
-/** Returns the paragraphs of one export: its comment, its base types, and a list of its own members. */
+/** Returns the Markdown paragraphs that document one export: its comment, its base types, and a list of its own members. */
 function describeExport(declaration) {
   const { name, type, signatures, extendedTypes = [], typeParameters } = declaration;
   const bases = extendedTypes.filter((base) => base.reflection !== undefined || base.name === "Error");
@@ -76,7 +76,7 @@ function describeMember(member) {
   const item = (code, ...commented) =>
     plumbing.test(code) ? [] : [`- \`${code}\` ${commented.map(summaryOf).find(Boolean) ?? ""}`.trimEnd()];
 
-  // The types of `services` spell out every path and message. The names of the methods are enough.
+  // For `services`, list only the method names, because the full types would spell out every path and message.
   if (member.parent.name === "services")
     return [`- \`${name}\`: ${type.declaration.children.map((method) => `\`${method.name}\``).join(", ")}`];
 

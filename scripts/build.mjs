@@ -1,4 +1,4 @@
-// `npm run build`: compiles every package and makes `dist/` of them, which is what others install.
+// `npm run build`: compiles every package and bundles them into `dist/`, which users install.
 import { build, install } from "./setup.mjs";
 
 install();

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { build, transform } from "esbuild";
 
-/** Loads Node's own modules without `require`, which does not exist when a user bundles this file into an ES module. */
+/** An esbuild plugin that loads Node's built-in modules without `require`, which is missing if a user rebundles the client as ESM. */
 const builtInModules = {
   name: "built-in-modules",
   setup: ({ onResolve, onLoad }) => {
@@ -14,7 +14,7 @@ const builtInModules = {
   },
 };
 
-/** Shortens the local names in the generated codecs, which are half of the bundle. */
+/** An esbuild plugin that minifies the generated protobuf codecs, which make up half of the bundle. */
 const shortCodecs = {
   name: "short-codecs",
   setup: ({ onLoad }) =>
@@ -30,7 +30,7 @@ await build({
   platform: "node",
   format: "cjs",
   target: "node20",
-  // Other names are kept for stack traces, and lines stay short because Node prints the line of an uncaught error.
+  // Names outside the codecs are kept for stack traces. Lines stay short because Node prints the line of an uncaught error.
   minifyWhitespace: true,
   minifySyntax: true,
   lineLimit: 120,

@@ -12,7 +12,7 @@ const bundledLibraries = ["pino", "prom-client", "ws"];
 const banner = `"use strict";
 const importMetaUrl = require("node:url").pathToFileURL(__filename).href;`;
 
-/** Turns the lazy loads in this project's own modules into plain `require` calls, which the bundler can follow. */
+/** An esbuild plugin that turns this project's `createRequire` calls into plain `require` calls, which the bundler can follow. */
 const followLazyLoads = {
   name: "follow-lazy-loads",
   setup: ({ onLoad }) =>
@@ -22,7 +22,7 @@ const followLazyLoads = {
     })),
 };
 
-/** Keeps the server's storage out of `etcdctl`, which loads it from a second bundle when it reads a backup archive. */
+/** An esbuild plugin that keeps the server's storage code out of `etcdctl`. A second bundle provides it for reading backup archives. */
 const splitArchiveReader = {
   name: "split-archive-reader",
   setup: ({ onResolve }) =>
@@ -42,7 +42,7 @@ const { metafile } = await build({
   format: "cjs",
   target: "node20",
   logLevel: "warning",
-  // V8 keeps the source in memory, at two bytes per character if a single comment has one beyond Latin-1. Names stay, for stack traces.
+  // V8 keeps the source in memory, and one non-Latin-1 character in a comment would double its size. Names stay, for stack traces.
   minifyWhitespace: true,
   lineLimit: 160,
   outdir: folder,
@@ -55,7 +55,7 @@ const { metafile } = await build({
 });
 writeFileSync(join(folder, "licenses.txt"), licensesOf(Object.keys(metafile.inputs)));
 
-/** The licenses of the libraries that these files are from. */
+/** Returns the license texts of the npm packages that contain the files in `paths`. */
 function licensesOf(paths) {
   const folders = new Set(paths.map((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0]).filter(Boolean));
   const texts = [...folders].sort().map((folder) => {

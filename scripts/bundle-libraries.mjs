@@ -48,7 +48,7 @@ for (const { path, text } of outputFiles) {
 }
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
 
-/** Converts a module. Its `import.meta.url` remains that of the original, because files are located relative to it. */
+/** Converts an ES module to CommonJS. `import.meta.url` keeps pointing at the original, because files are located relative to it. */
 async function toCommonJs(text, originalPath) {
   const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, "${originalPath}")).href`;
   const { code } = await transform(text, {

@@ -25,7 +25,7 @@ const clientBundle = join(packages, "client/dist/bundle");
 /** The .proto files of the public API, shipped as `dist/proto/`. */
 const protoFolder = join(packages, "proto/schema/api");
 
-/** Programs by the name of their file in `dist/`. */
+/** Map from the name of a command's bundle in `dist/` to its entry module in `packages/`. */
 const commands = {
   etcd: "server/dist/main",
   "io-thread": "server/dist/adapters/threads/io-thread-main",
@@ -34,7 +34,7 @@ const commands = {
   "etcdctl-archive": "ctl/dist/adapters/archive/index",
   etcdutl: "ctl/dist/etcdutl-main",
 };
-/** Importable modules by the name of their file in `dist/`. Each also gets type declarations. */
+/** Map from the name of a library's bundle in `dist/` to its entry module in `packages/`. Each also gets type declarations. */
 const libraries = {
   client: "client/dist/index",
   embedded: "embedded/dist/index",
@@ -44,17 +44,17 @@ const libraries = {
   proto: "proto/dist/index",
 };
 
-/** The entry without a subpath: client and embedded server. */
+/** The source of the package's main entry, which re-exports the client and the embedded server. */
 const whole = `export * from "./client.js";\nexport * from "./embedded.js";\n`;
 const wholeAsCommonJs = `module.exports = { ...require("./client.js"), ...require("./embedded.js") };\n`;
 
-/** Rebuilds `dist/` and the client's own package if a package was compiled since. */
+/** Rebuilds `dist/` and the client's own package if any input has changed since they were last bundled. */
 export function bundle() {
   if (isFresh()) return;
   replaceFolder(clientBundle, (folder) => {
     runBundler("bundle-client.mjs", folder, { client: libraries.client });
     copyTypes(join(folder, "types"), { client: libraries.client });
-    // The client's types mention these, but its users never read their documentation.
+    // The client's types refer to the wire package's types, but its users do not need their doc comments.
     removeComments(join(folder, "types/wire"));
     cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   });
@@ -91,7 +91,7 @@ function isFresh() {
   return [...compiled, ...ours, ...protoFiles, madePage].every((path) => modifiedMs(path) < madeMs);
 }
 
-/** Returns 0 for a missing file. */
+/** Returns a file's modification time, or 0 if the file is missing. */
 function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }

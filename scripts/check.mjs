@@ -1,4 +1,4 @@
-// `npm run check`: `npm run lint`, then `npm test`, which includes the tidy rules.
+// `npm run check`: runs `npm run lint`, then `npm test`, which includes the tidy rules.
 import { join } from "node:path";
 import { root, run } from "./setup.mjs";
 

@@ -47,7 +47,7 @@ function start({ name, client, peer }) {
     ["--log-format", "console", ...process.argv.slice(2)],
   ].flat();
 
-  // The URL may hold a password.
+  // Hide the PostgreSQL URL in the printed command, because it may contain a password.
   const shown = flags.map((word) => word.replace(/postgres(ql)?:\/\/.*/s, "URL"));
   console.log(`${name}: ${[binary, ...shown].join(" ")}`);
 

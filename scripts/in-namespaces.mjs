@@ -15,7 +15,7 @@ const unshareFlags = [
   "--mount-proc",
 ];
 
-/** Calls `main` of the suite at this URL, and returns its exit code. */
+/** Calls `main` of the suite module at `url`, inside new namespaces if possible, and returns its exit code. */
 export async function runInNamespaces(url, args) {
   const words = args.flatMap((arg) => arg.split("="));
   const asked = words.includes("--arena") ? (words[words.indexOf("--arena") + 1] ?? "") : undefined;
@@ -25,7 +25,7 @@ export async function runInNamespaces(url, args) {
   const command = [process.execPath, thisFile, url, ...(asked === undefined ? ["--arena", arena] : []), ...args];
   const child = spawn("unshare", [...unshareFlags, ...command], { stdio: ["inherit", "inherit", "inherit", "ipc"] });
 
-  // `unshare` forwards no signal, so the suite is stopped by closing the channel to it.
+  // `unshare` forwards no signal, so the suite is stopped by closing its IPC channel.
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"]) process.on(signal, () => child.connected && child.disconnect());
   const [code] = await once(child, "exit");
   return code ?? 1;

@@ -31,7 +31,7 @@ export function buildPage() {
   if (done.status !== 0) throw new Error("the dashboard's page could not be made");
 }
 
-/** Copies the page into a folder, and adds `x.br` and `x.gz` for each file `x` that compresses. */
+/** Copies the page into a folder, and adds `x.br` and `x.gz` for each file `x` that gets smaller when compressed. */
 export function copyPage(folder) {
   cpSync(made, folder, { recursive: true });
   for (const path of filesBelow(folder)) {

@@ -8,7 +8,7 @@ import { build, install, root } from "./setup.mjs";
 
 const etcd = join(root, "bin/etcd");
 
-/** A compiled module that `start` runs. The process exits with the code that `start` returns, or 0 if it returns none. */
+/** Returns a program that builds, then passes the module at `path` to `start`. It exits with the code that `start` returns, or 0. */
 function compiled(path, start = ({ main }, args) => main(args, etcd)) {
   return async (args) => {
     install();
@@ -17,7 +17,7 @@ function compiled(path, start = ({ main }, args) => main(args, etcd)) {
   };
 }
 
-/** A compiled suite that cuts the network between its members, and so runs in namespaces of its own. */
+/** Returns a program that builds, then runs the suite at `path` in its own namespaces, where it can partition the network. */
 function isolated(path) {
   return async (args) => {
     install();
@@ -26,7 +26,7 @@ function isolated(path) {
   };
 }
 
-/** A script in this folder that reads `process.argv` and builds by itself. */
+/** Returns a program that runs a script in this folder. The script reads `process.argv` and builds the project itself. */
 function script(name) {
   return async (args) => {
     const path = join(root, "scripts", name);

@@ -55,7 +55,7 @@ export function licensesOf(folders) {
   return `${[...runtime, ...texts].join(`\n\n${"-".repeat(80)}\n\n`)}\n`;
 }
 
-/** The license texts are where Debian and Ubuntu keep them. */
+/** Returns the license notice for libatomic, with the license texts from their Debian and Ubuntu paths. */
 function libatomicNotice() {
   const files = ["/usr/share/doc/libatomic1/copyright", "/usr/share/common-licenses/GPL-3"].filter(existsSync);
   const heading = `libatomic (${libatomicLicense}), part of GCC. Source and license: https://gcc.gnu.org`;

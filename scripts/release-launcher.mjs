@@ -1,8 +1,9 @@
 // The commands at the top of the release archive: shell scripts that replace themselves with the archive's Node.
 
 /**
- * Returns the launcher of `command`. It works through a symlink. A copy runs the first of `places` whose `dist/build.json` equals `build`,
- * so that copying the commands of a new release never starts an old one.
+ * Returns the shell script that launches `command`, also through a symlink. If the script is copied out of the archive, it runs
+ * the installation in the first of `places` whose `dist/build.json` equals `build`, so that a script copied from a new
+ * release never starts an old release.
  */
 export function launcherOf(command, { build, places, hasLibraries }) {
   // Unlike the handlers in bin/signals.cjs, these Node options already apply while Node starts.

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
 const blockBytes = 512;
-/** The time that npm gives to packed files. GNU tar warns about 0. */
+/** The modification time of every packed file, the same as npm uses. GNU tar would warn about a time of 0. */
 const modifiedSeconds = Date.UTC(1985, 9, 26, 8, 15) / 1000;
 
 /** Packs the files below `parent/name` into `file`, with paths that start with `name`. */

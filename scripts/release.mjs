@@ -32,7 +32,7 @@ const unpacked = writePackage(".", `etcd-ts-${version}.tgz`);
 writeTarball(join(out, `etcd-ts-chart-${version}.tgz`), { parent: join(root, "deploy/helm"), name: "etcd-ts" });
 writeArchive(unpacked);
 
-// Written last, so that it covers every other file.
+// SHA256SUMS is written last, so that it covers every other file.
 const sums = readdirSync(out).sort().map(checksumLine);
 writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 process.stdout.write(sums.join(""));

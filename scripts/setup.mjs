@@ -10,7 +10,7 @@ import { buildPage } from "./page.mjs";
 /** The root of the repository. */
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** The compiler's file, which is missing after `npm ci --omit=dev`. */
+/** The path of the TypeScript compiler, which is missing after `npm ci --omit=dev`. */
 export const compiler = join(root, "node_modules/typescript-native/bin/tsc");
 
 /** Node's arguments for tests, which fix the seed of the property tests. */
@@ -33,7 +33,7 @@ export function install() {
   writeFileSync(stamp, readFileSync(lock));
 }
 
-/** Returns what a lock file installs, as text. A new version of this project's own packages does not change it. */
+/** Returns the third-party packages of a lock file as a string, which does not change with this project's own version. */
 function lockedDependencies(path) {
   const { packages } = JSON.parse(readFileSync(path, "utf8"));
   return JSON.stringify(Object.entries(packages).filter(([folder]) => folder.includes("node_modules/")));
@@ -50,7 +50,7 @@ export function build() {
   if (!existsSync(file) || readFileSync(file, "utf8") !== text) writeFileSync(file, text);
 }
 
-/** Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have changed since. */
+/** Returns the version and commit of these sources. The commit ends in `-dirty` if tracked files have uncommitted changes. */
 export function describeBuild() {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
@@ -85,7 +85,7 @@ export function sourceOf(compiled) {
   return `${compiled.slice(0, inPackage)}/src/${compiled.slice(inPackage + 6, -3)}.ts`;
 }
 
-/** Folders that hold compiled tests. */
+/** Returns the folders that hold compiled tests. */
 export function testFolders() {
   const packages = readdirSync(join(root, "packages")).map((name) => `packages/${name}/dist`);
   return [...packages, "bench/dist", "test/dist"];

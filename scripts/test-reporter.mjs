@@ -17,7 +17,7 @@ function pathOf({ file = "" }) {
   return path.startsWith(root) && path.endsWith(".js") ? relative(root, sourceOf(path)) : basename(path);
 }
 
-/** Rewrites stack frames to point to the TypeScript sources. `--enable-source-maps` would slow down every passing test too. */
+/** Rewrites stack frames to point to the TypeScript sources. `--enable-source-maps` would slow down passing tests. */
 function withSourceLocations(text) {
   return text.replace(/(file:\/\/\/[^\s():]+\.js):(\d+):(\d+)/g, (frame, url, line, column) => {
     const mapUrl = new URL(`${url}.map`);
@@ -57,7 +57,7 @@ class Results {
   fail(test) {
     this.#addDuration(test);
 
-    // The subtests have been reported already.
+    // Do not report a test that failed only because of its subtests, which were already reported.
     const { error } = test.details;
     if (error.failureType === "subtestsFailed") return "";
 
@@ -94,7 +94,7 @@ class Results {
   }
 }
 
-/** Node's own totals, which arrive as diagnostics. The summary replaces them. */
+/** Matches the lines with Node's own totals, which arrive as diagnostics. The summary replaces them. */
 const nodeTotal = /^(tests|suites|pass|fail|cancelled|skipped|todo|duration_ms) [\d.]+$/;
 
 /** Turns the events of a test run into text. */

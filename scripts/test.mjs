@@ -3,7 +3,7 @@
 //   npm test                        the unit and smoke tests
 //   npm run test:all                every file
 //   npm test -- NAME…               the files of any kind whose path contains one of the names
-//   npm test -- --kind KIND         the files of one kind of test-kinds.mjs; can be repeated
+//   npm test -- --kind KIND         the files of one kind (see test-kinds.mjs); can be repeated
 //   npm test -- --verbose           also prints the title of every test
 //   npm test -- --list              prints the selected files instead of running them
 import { existsSync } from "node:fs";
@@ -73,7 +73,7 @@ function runFiles(files, { verbose }) {
   ]);
 }
 
-/** Turns a path such as ./x.test.ts into one from the root. npm sets INIT_CWD to the folder in which it was called. */
+/** Makes a path such as ./x.test.ts relative to the repository root. INIT_CWD is the folder in which npm was called. */
 function nameOf(argument) {
   const path = resolve(process.env.INIT_CWD ?? ".", argument);
   return /^\.{0,2}\//.test(argument) && existsSync(path) ? relative(root, path) : argument;

@@ -7,15 +7,15 @@ import { pathToFileURL } from "node:url";
 const filesPerProcess = 24;
 const guard = new URL("unit-guard.mjs", import.meta.url);
 
-/** Tests on fakes never return to the event loop, so without this hook a process would report nothing until it ends or hangs. */
+/** Source of a hook that yields between tests. Tests on fakes never yield, so their results would not appear until the process exits. */
 const reportBetweenTests = `
 import { beforeEach } from "node:test";
 import { setImmediate } from "node:timers/promises";
 beforeEach(() => setImmediate());`;
 
 /**
- * Returns temporary files to run in place of the given ones. Each imports the guard against processes and ports, and then
- * several test files. A file with top-level hooks keeps its own process, because they would apply to the other files' tests too.
+ * Returns temporary files to run in place of the given ones. Each imports unit-guard.mjs and then
+ * several test files. A file with top-level hooks keeps its own process, because its hooks would apply to the other files too.
  */
 export function groupUnitTests(files) {
   const alone = files.filter((file) => /^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8")));

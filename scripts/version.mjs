@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./setup.mjs";
 
-/** Each pattern matches the version in its file. */
+/** Map from each file that holds a copy of the version to the pattern that matches that copy. */
 const copies = {
   "packages/client/package.json": /(?<=^ {2}"version": ")[^"]+/m,
   "package-lock.json": /(?<="name": "(?:etcd-ts|@etcd-ts\/client)",\s+"version": ")[^"]+/g,

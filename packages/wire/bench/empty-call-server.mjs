@@ -1,4 +1,4 @@
-// The server half of empty-call.mjs: answers empty calls and reports its CPU time when asked.
+// The server process for empty-call.mjs. It responds to empty calls, and reports its CPU time on request.
 import { GrpcServer } from "@etcd-ts/wire";
 import { listen, NodeClock } from "@etcd-ts/wire/node";
 

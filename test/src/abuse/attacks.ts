@@ -1,6 +1,6 @@
 /**
  * The attacks below the message level: random bytes, broken TLS, HTTP/1.1 and HTTP/2, floods, and half-open
- * connections. None has a defined response, but all must leave the server alive, serving and no larger than before.
+ * connections. None has a defined response, but all must leave the server alive and serving, without leaking memory.
  * Attacks that reproduce a known vulnerability name it.
  */
 import type { SeededRandom } from "../harness/index.ts";

@@ -43,17 +43,17 @@ export function frame({ type, flags: bits = 0, stream = 0, payload = new Uint8Ar
   return bytes;
 }
 
-/** Preface and an empty SETTINGS frame. */
+/** Returns the client connection preface followed by an empty SETTINGS frame. */
 export function greeting(): Buffer {
   return Buffer.concat([preface, frame({ type: frameTypes.settings })]);
 }
 
-/** A header block of literals that are not indexed. */
+/** Encodes headers as an HPACK block of literals without indexing. */
 export function headerBlock(headers: readonly (readonly [string, string])[]): Buffer {
   return Buffer.concat(headers.flatMap(([name, value]) => [Buffer.of(0), literal(name), literal(value)]));
 }
 
-/** Headers of a gRPC request. */
+/** Returns the HPACK header block of a gRPC request, with `more` appended. */
 export function requestHeaders(path: string, more: readonly (readonly [string, string])[] = []): Buffer {
   return headerBlock([
     [":method", "POST"],
@@ -66,7 +66,7 @@ export function requestHeaders(path: string, more: readonly (readonly [string, s
   ]);
 }
 
-/** A length with a 7-bit prefix, then the text as it is. */
+/** Encodes an HPACK string literal without Huffman coding: the length with a 7-bit prefix, then the text. */
 function literal(text: string): Buffer {
   const bytes = Buffer.from(text, "latin1");
   const length: number[] = [];

@@ -5,15 +5,15 @@
  */
 import { framed, type RawCall } from "./raw-call.ts";
 
-/** A probe by gRPC or by HTTP/1.1. */
+/** One invalid request, sent either as a gRPC `call` or as raw `http` (HTTP/1.1) text. */
 export interface Probe {
   readonly name: string;
   readonly call?: RawCall;
   readonly http?: string;
   readonly codeOnly?: boolean;
-  /** Go's gRPC releases reject it with different errors, so only the rejection is checked. */
+  /** Whether to check only that the request is rejected, because grpc-go's error differs between releases. */
   readonly refusalOnly?: boolean;
-  /** Go etcd 3.4.23 crashes on it, so the only check is that the server survives. */
+  /** Whether the request crashes Go etcd 3.4.23. If so, the only check is that the server under test survives. */
   readonly crashesEtcd?: boolean;
 }
 

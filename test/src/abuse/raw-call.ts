@@ -1,5 +1,5 @@
 /**
- * Calls over `node:http2` with any headers and any bytes, and plain HTTP/1.1 requests, each reduced to what a client
+ * Sends gRPC calls with arbitrary headers and bytes, and raw HTTP/1.1 requests. Each response is reduced to what a client
  * can observe: status, gRPC code and text, body. Used to compare two servers' refusals.
  */
 import { connect, type OutgoingHttpHeaders } from "node:http2";
@@ -22,7 +22,7 @@ export interface RawOutcome {
 
 const callTimeoutMs = 5_000;
 
-/** A gRPC message with its 5-byte prefix. */
+/** Returns the message with gRPC's 5-byte prefix. The options can set an invalid flag or length. */
 export function framed(message: Uint8Array, { compressed = 0, length = message.length } = {}): Buffer {
   const prefix = Buffer.alloc(5);
   prefix[0] = compressed;
@@ -30,7 +30,7 @@ export function framed(message: Uint8Array, { compressed = 0, length = message.l
   return Buffer.concat([prefix, message]);
 }
 
-/** Makes a call on a connection of its own. */
+/** Sends one gRPC call on a new connection, and resolves with its outcome. */
 export function rawCall(port: number, { path, body, headers = {} }: RawCall): Promise<RawOutcome> {
   return new Promise((resolve) => {
     const session = connect(`http://127.0.0.1:${port}`);
@@ -64,7 +64,7 @@ export function rawCall(port: number, { path, body, headers = {} }: RawCall): Pr
   });
 }
 
-/** Sends a raw HTTP/1.1 request, and returns its status and body, without IDs and dates. */
+/** Sends a raw HTTP/1.1 request, and returns the response's status line and body, without its headers. */
 export async function rawHttp(port: number, request: string): Promise<RawOutcome> {
   const { bytes } = await talk(port, { pieces: [Buffer.from(request, "latin1")], listenMs: 1_500 });
   const response = bytes.toString("latin1");

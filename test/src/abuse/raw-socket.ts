@@ -1,12 +1,12 @@
 /**
  * A connection for bytes that no client library would send. It writes the given data, reads for a bounded time, and
- * then closes, resets or goes silent. It never throws, because the server's reaction is the result.
+ * then closes or resets the connection. It never throws, because the server's reaction is the result.
  */
 import { connect, type Socket } from "node:net";
 
 /** The bytes to send on one connection, and how to close it. */
 export interface Talk {
-  /** Pieces, written one after the other. */
+  /** The byte chunks to send, each with a separate write. */
   readonly pieces: readonly Uint8Array[];
   /** Longest time to wait for the server to close the connection; default 200 ms. */
   readonly listenMs?: number;

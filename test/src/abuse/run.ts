@@ -1,5 +1,5 @@
 /**
- * Everything that a server must survive. First, every probe runs once, and its error is compared with the real etcd's.
+ * The abuse suite, which sends invalid and hostile input. First, every probe runs once, and its error is compared with the real etcd's.
  * Then a storm of attacks and random calls runs for some seconds, during which a normal client must be served, and
  * after which memory and descriptors must return to their earlier levels.
  *
@@ -34,14 +34,14 @@ interface Storm {
 interface Comparison {
   /** The real etcd, whose responses are the expected ones. */
   readonly reference: ServerProcess;
-  /** The server under test is the real etcd itself. */
+  /** Whether the server under test is itself Go etcd. */
   readonly isEtcd: boolean;
 }
 
 const attackersAtOnce = 8;
 const honestTimeoutMs = 5_000;
 const growthBytesMost = 200 * 2 ** 20;
-/** Allowed memory growth. A ten-minute run makes about 24,000 attacks, so a leak of one kilobyte per attack exceeds it. */
+/** Maximum growth of the heap in use. A ten-minute run makes about 24,000 attacks, so a leak of one kilobyte per attack exceeds it. */
 const usedGrowthBytesMost = 16 * 2 ** 20;
 const collectionMs = 10_000;
 /** A module that Node preloads. On a signal, it collects garbage and reports the remaining heap. */
@@ -50,7 +50,7 @@ v8.setFlagsFromString("--expose-gc"); const collect = vm.runInNewContext("gc");
 process.on("SIGUSR2", () => { collect(); collect(); const { heapUsed, external } = process.memoryUsage();
 console.error("abuse: in use " + (heapUsed + external)); });`;
 const collectorEnv = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(collector)}` };
-/** Snapshots often, because the Raft log stays in memory until then. The default of 100,000 entries would look like a leak. */
+/** Flags for frequent snapshots. The Raft log stays in memory until a snapshot, and the default 100,000 entries would look like a leak. */
 const shortLog = ["--snapshot-count", "1000"];
 const descriptorsLeftMost = 10;
 const outputShown = 2_000;
@@ -72,7 +72,7 @@ function viewOf({ codeOnly, refusalOnly }: Probe, { status, code, text }: RawOut
   return JSON.stringify(codeOnly ? [status, code] : [status, code, text]);
 }
 
-/** Compares every probe's outcome with that on the reference. */
+/** Sends every probe to the server and to the reference etcd, and returns a complaint for each difference. */
 async function runProbes(server: ServerProcess, options: Comparison): Promise<string[]> {
   const { reference } = options;
   const complaints: string[] = [];
@@ -141,7 +141,7 @@ async function serveHonestly(server: ServerProcess, goesOn: () => boolean): Prom
   }
 }
 
-/** Repeats the call if this process was stalled during it, because the machine was suspended or overloaded. */
+/** Runs `call`, and retries it if it fails after twice its timeout, which means that the machine was suspended or overloaded. */
 async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   const begun = performance.now();
   try {
@@ -152,7 +152,7 @@ async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** Returns the memory in use after a collection, in bytes; undefined when the process does not print it. */
+/** Forces a garbage collection in the server, and returns its memory in use in bytes, or undefined if it reports none. */
 async function usedBytes(server: ServerProcess): Promise<number | undefined> {
   const told = (): RegExpMatchArray[] => [...server.output.matchAll(/abuse: in use (\d+)/g)];
   const before = told().length;
@@ -164,7 +164,7 @@ async function usedBytes(server: ServerProcess): Promise<number | undefined> {
   return undefined;
 }
 
-/** Checks that memory use has not grown by more than the store and its caches explain. */
+/** Returns a complaint if the server's memory in use has grown by more than `usedGrowthBytesMost` since `before`. */
 async function checkUsed(server: ServerProcess, before: number): Promise<string[]> {
   const after = await usedBytes(server);
   if (after === undefined) return ["the server does not tell what memory it uses any more"];
@@ -173,7 +173,7 @@ async function checkUsed(server: ServerProcess, before: number): Promise<string[
   return after - before <= usedGrowthBytesMost ? [] : [`after the storm: ${grown} MiB more memory in use`];
 }
 
-/** Waits until file descriptors are released. Memory may stay higher by a bounded amount. */
+/** Waits until the server's open file descriptors and RSS are back within their margins. Returns a complaint on timeout. */
 async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promise<string[]> {
   const deadline = performance.now() + settleMs;
   for (;;) {
@@ -191,11 +191,11 @@ async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promis
   }
 }
 
-/** `hasCollector` says that the server was started with `collector`. Any other process would exit on its signal. */
+/** Runs the storm and checks for leaks. Set `hasCollector` only if the server preloads `collector`, or SIGUSR2 would kill it. */
 async function checkStorm(storm: Storm, { hasCollector }: { hasCollector: boolean }): Promise<void> {
   const { server, seconds } = storm;
 
-  // One short storm first, so that caches and pools reach their full size before anything is compared.
+  // Run a short warm-up storm first, so that caches and pools reach their full size before anything is compared.
   expectNoComplaints(await runStorm({ ...storm, seconds: Math.min(3, seconds) }));
   const before = processFigures(server.pid);
   const usedBefore = hasCollector ? await usedBytes(server) : undefined;

@@ -17,7 +17,7 @@ const methods = [
 
 const extremes = [0n, 1n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)];
 
-/** One random call; about half of them decode. */
+/** Returns a call of a random method with a random message. About half of the messages can be decoded. */
 export function wildCall(random: SeededRandom): RawCall {
   const path = `/etcdserverpb.${random.pick(methods)}`;
   const isNoise = random.below(3) === 0;
@@ -25,7 +25,7 @@ export function wildCall(random: SeededRandom): RawCall {
   return { path, body: framed(message) };
 }
 
-/** Fields 1 to 12 with varints of any size, short bytes, or messages inside. */
+/** Returns a random protobuf message. Its fields have numbers 1 to 12, and hold extreme varints, short bytes or nested messages. */
 function wildMessage(random: SeededRandom, depth: number): Uint8Array {
   const parts: Uint8Array[] = [];
   for (let count = random.below(6); count > 0; count--) {

@@ -1,8 +1,8 @@
-/** One HTTP request with any credential, for tests of authentication. */
+/** Sends single HTTP requests with arbitrary credentials, for authentication tests. */
 import { request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 
-/** The login of a client: an `Authorization` header, a certificate, both or neither. */
+/** The credentials of a client: an `Authorization` header, a certificate, both or neither. */
 export interface Credential {
   readonly authorization?: string;
   readonly tls?: { readonly ca: string; readonly cert: string; readonly key: string };
@@ -14,13 +14,13 @@ export interface Reply {
   readonly text: string;
 }
 
-/** The body of a request, and who sends it. */
+/** The body and credentials of a request. */
 export interface CallOptions extends Credential {
-  /** An object is sent as JSON, a text as a form. */
+  /** The request body. An object is sent as JSON, and a string as a URL-encoded form. */
   readonly body?: object | string | undefined;
 }
 
-/** Returns the credential of basic authentication. */
+/** Returns a credential for HTTP basic authentication. */
 export function basic(name: string, password: string): Credential {
   return { authorization: `Basic ${btoa(`${name}:${password}`)}` };
 }
@@ -56,7 +56,7 @@ export function httpCall(
   });
 }
 
-/** Returns whether a response refuses the client's credentials; 0.2 does so with status 400. */
+/** Returns whether a response refuses the client's credentials: status 401, or error code 110 (status 400 in dialect 0.2). */
 export function isRefusal({ status, text }: Reply): boolean {
   return status === 401 || text.includes('"errorCode":110');
 }

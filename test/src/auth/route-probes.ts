@@ -1,17 +1,18 @@
 /** Requests for every row of the route tables, each with its allowed callers. No request changes the permissions for the next. */
 
 /**
- * The clients that may make a request, stated independently of the server's tables. `keys` and `admin`: what v2's own authentication covers. `cluster`:
- * members and statistics. `v3Root`: only users with v3's root role. `v3User`: any v3 user with a token.
+ * The clients that may make a request, stated independently of the server's tables. `keys` and `admin` are the routes
+ * that v2 authentication covers. `cluster` stands for the member and statistics routes.
+ * `v3Root` requires v3's root role, and `v3User` any v3 user with a token.
  */
 export type Audience = "everybody" | "keys" | "admin" | "cluster" | "v3Root" | "v3User";
 
-/** A request line, its audience, and its body. */
+/** A test request: its request line, the clients that may make it, and its body. */
 export type Probe = readonly [line: string, audience: Audience, body?: object | string];
 
 const clusterPages = ["leader", "machines", "peers", "stats/self", "stats/leader", "stats/store"];
 
-/** The probes of client listeners. */
+/** The test requests for the routes of client listeners. */
 export const clientProbes: readonly Probe[] = [
   ...["health", "livez", "readyz", "version", "metrics"].map((name): Probe => [`GET /${name}`, "everybody"]),
   ["PUT /v2/keys/a", "keys", "value=1"],
@@ -49,10 +50,10 @@ export const clientProbes: readonly Probe[] = [
   ["POST /v3beta/cluster/member/list", "v3User", {}],
 ];
 
-/** The probes of the routes that replace the dashboard under `--enable-dashboard=false`. */
+/** The test requests for the routes that replace the dashboard under `--enable-dashboard=false`. */
 export const plainDashboardProbes: readonly Probe[] = [["GET /mod/dashboard/", "cluster"]];
 
-/** The probes of the peer listener of a 0.4 member. */
+/** The test requests for the peer listener of a 0.4 member. */
 export const peerProbes: readonly Probe[] = [
   ...[
     "raft/probing",

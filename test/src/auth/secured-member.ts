@@ -1,4 +1,4 @@
-/** A member with a plain and a TLS listener for each dialect, its users, and a credential of every kind. */
+/** A test member with a plain and a TLS listener for each dialect, and helpers that create its users and credentials. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ const subjects = {
   nameless: "/O=nameless",
 };
 
-/** Makes the CA and the certificates in a directory; returns the credential of each. */
+/** Creates the CA and one certificate per entry of `subjects` in `dir`. Returns a TLS credential for each certificate. */
 export async function makeCertificates(
   dir: string,
 ): Promise<Record<keyof typeof subjects, Required<Pick<Credential, "tls">>>> {
@@ -86,7 +86,7 @@ export class SecuredMember {
     return member;
   }
 
-  /** The plain listener of the newest dialect. */
+  /** The `host:port` of the plain listener of the newest dialect. */
   get address(): string {
     return this.listeners.at(-1)!.plain;
   }

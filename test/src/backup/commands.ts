@@ -9,7 +9,7 @@ export interface Ran {
   readonly output: string;
 }
 
-/** Runs a tool to its end, whatever its exit code. */
+/** Runs a tool until it exits, and returns its exit code and output. A non-zero exit code does not throw. */
 export async function attempt(tool: "etcd" | "etcdctl" | "etcdutl", args: readonly string[]): Promise<Ran> {
   const { code, stdout, stderr } = await runProgram(bin(tool), args, { timeout: 300_000 });
   return { code, output: stdout + stderr };
@@ -22,7 +22,7 @@ export async function snapshot(...args: string[]): Promise<string> {
   return output;
 }
 
-/** Runs an `etcdctl` command line until its output matches. */
+/** Repeats an `etcdctl` command line until its output matches `pattern`. */
 export async function printed(endpoints: string, line: string, pattern: RegExp): Promise<void> {
   await eventually(`${line} prints ${pattern}`, async () => {
     const { stdout, stderr } = await runInProcess({ args: ["--endpoints", endpoints, ...line.split(" ")] });
@@ -31,7 +31,7 @@ export async function printed(endpoints: string, line: string, pattern: RegExp):
   });
 }
 
-/** Returns the flags that restore a member which `ServerProcess` or `ProcessCluster` then starts. */
+/** Returns the name and cluster flags for restoring a member that `ServerProcess` or `ProcessCluster` will start. */
 export function memberFlags(name: string, peerUrls: Readonly<Record<string, string>>): string[] {
   const cluster = Object.entries(peerUrls).map(([one, url]) => `${one}=${url}`);
   return ["--name", name, "--initial-cluster", cluster.join(","), "--initial-advertise-peer-urls", peerUrls[name]!];

@@ -3,7 +3,7 @@ import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually, freePorts, Program } from "../harness/index.ts";
 
-/** A place to back up to. */
+/** A backup destination for tests. `stop` begins an outage, and `start` ends it. */
 export interface Destination {
   readonly url: string;
   /** The local folder that holds the objects. */
@@ -12,7 +12,7 @@ export interface Destination {
   start(): Promise<void>;
 }
 
-/** The credentials of the S3 server, with the metadata service turned off. */
+/** Environment variables with the test S3 server's credentials. They also disable the EC2 metadata service. */
 export const s3Environment = {
   AWS_ACCESS_KEY_ID: "test-access-key",
   AWS_SECRET_ACCESS_KEY: "test-secret-key",
@@ -25,7 +25,7 @@ export function useTestCredentials(): void {
   Object.assign(process.env, s3Environment);
 }
 
-/** Returns a folder behind a symbolic link. During an outage the link points at a file. */
+/** Returns a destination that is a local folder behind a symbolic link. During an outage the link points at a file. */
 export async function openFolder(dir: string): Promise<Destination> {
   const folder = join(dir, "objects");
   const link = join(dir, "mount");
@@ -40,7 +40,7 @@ export async function openFolder(dir: string): Promise<Destination> {
   return { url: `file://${link}`, folder, stop: () => pointAt(file), start: () => pointAt(folder) };
 }
 
-/** Starts `rclone serve s3` from PATH. An outage kills it. */
+/** Returns an S3 destination served by `rclone serve s3` from PATH. `stop` kills rclone. */
 export async function openS3(dir: string): Promise<Destination> {
   const root = join(dir, "s3");
   mkdirSync(join(root, "bucket"), { recursive: true });

@@ -14,17 +14,17 @@ import { type Destination, s3Environment } from "./destinations.ts";
 import { type Acknowledged, type Change, modelAt, readChanges, WriteLoad } from "./write-load.ts";
 
 const lossMsMax = 2_000;
-/** A member can learn of a commit later than the client, by up to the duration of an election. */
+/** Maximum time by which a member may apply a write after the client saw it acknowledged. It allows for an election. */
 const applyDelayMsMax = 4_000;
 
-/** The destination, the number of random points to restore, and the source of all choices. */
+/** The destination, the number of random points to restore, and the random number generator. */
 export interface DisasterOptions {
   readonly destination: Destination;
   readonly points: number;
   readonly random: SeededRandom;
 }
 
-/** Runs the scenario, and returns a one-line summary. */
+/** Runs the disaster recovery scenario, and returns a one-line summary. */
 export async function runDisaster({ destination, points, random }: DisasterOptions): Promise<string> {
   const { url } = destination;
   const flags = ["--backup-url", url, "--backup-snapshot-interval", "3s", "--log-level", "info"];
@@ -146,7 +146,7 @@ async function checkPoints(url: string, { changes, safe, points, random }: Point
   }
 }
 
-/** The restored cluster has the original's ID and backs up to the same URL. */
+/** Restores and starts all members, then checks that they have the original's hash and back up to a second timeline. */
 async function checkRestoredCluster(
   cluster: ProcessCluster,
   { url, revision, hash }: { url: string; revision: number; hash: number },

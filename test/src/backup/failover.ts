@@ -16,7 +16,7 @@ const configMaps = "/api/v1/namespaces/default/configmaps";
 const objectsMax = 2_000;
 const binary = bin("etcd");
 
-/** Runs the scenario in an empty folder, and returns a one-line summary. */
+/** Runs the replica failover scenario in an empty folder, and returns a one-line summary. */
 export async function runFailover(dir: string): Promise<string> {
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");
@@ -98,7 +98,7 @@ function createObjects(api: ApiServer) {
   };
 }
 
-/** Restores the archive, and runs the copy with production's flags until it reports that it is a side branch. */
+/** Restores the archive, and runs the copy with the primary's backup flags until it reports its timeline as a side branch. */
 async function runDrill(dataDir: string, { url, keys }: { url: string; keys: readonly string[] }): Promise<void> {
   await snapshot(
     "restore",

@@ -1,4 +1,4 @@
-/** One member with an encrypted archive: damaged objects, wrong keys and arguments, a copied data directory, and Go's tools. */
+/** Tests one member's encrypted archive with corrupt objects, wrong keys and arguments, a copied data directory, and Go's etcdctl. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,7 @@ import { promisify } from "node:util";
 import { bin, EtcdClient, eventually, ServerProcess } from "../harness/index.ts";
 import { attempt, snapshot } from "./commands.ts";
 
-/** Runs the scenario in an empty folder, and returns a one-line summary. */
+/** Runs the scenario of operator mistakes in an empty folder, and returns a one-line summary. */
 export async function runMistakes(dir: string): Promise<string> {
   const archive = join(dir, "archive");
   const keyFile = join(dir, "key");

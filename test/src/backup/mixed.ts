@@ -1,10 +1,10 @@
-/** A cluster whose leader cannot back up, because it runs another program. The one member with `--backup-url` must archive everything. */
+/** Tests a cluster whose leader runs another etcd binary and cannot back up. The follower with `--backup-url` must archive everything. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ProcessCluster } from "../harness/index.ts";
 import { printed, snapshot } from "./commands.ts";
 
-/** Runs the scenario in an empty folder, with `binary` as two of three members, and returns a one-line summary. */
+/** Runs the mixed-cluster scenario in an empty folder, with two of three members staying on `binary`, and returns a one-line summary. */
 export async function runMixed(dir: string, binary: string): Promise<string> {
   const url = `file://${join(dir, "archive")}`;
   const cluster = new ProcessCluster();

@@ -13,7 +13,7 @@ import { memberFlags, printed, snapshot } from "./commands.ts";
 const namespace = "/api/v1/namespaces/shop";
 const names = ["cart", "prices", "stock"];
 
-/** Runs the scenario in an empty folder, and returns a one-line summary. */
+/** Runs the deleted-namespace scenario in an empty folder, and returns a one-line summary. */
 export async function runNamespace(dir: string): Promise<string> {
   await makeCa(dir, "ca");
   await makeCert(dir, "kube-apiserver", "ca");
@@ -44,7 +44,7 @@ export async function runNamespace(dir: string): Promise<string> {
     for (const name of names) await send("POST", `${namespace}/configmaps`, { metadata: { name }, data: { name } });
     await sleep(10_100);
     const before = new Date(Date.now() - 10_000).toISOString();
-    // No controller manager runs, so these are the requests of its namespace controller.
+    // No kube-controller-manager runs, so send the requests that its namespace controller would send.
     const terminating = await send("DELETE", namespace);
     await send("DELETE", `${namespace}/configmaps`);
     await send("PUT", `${namespace}/finalize`, { ...terminating, spec: { finalizers: [] } });

@@ -1,6 +1,6 @@
 /**
  * A primary with authentication, a quota and a rate limit backs up to S3. A replica follows it, grows by a member and is promoted.
- * Then a restore is killed halfway and run again. Both copies must enforce what the primary did.
+ * Then a restore is killed halfway and run again. Both copies must enforce the primary's permissions, quota and rate limit.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -16,7 +16,7 @@ const root = "--user root:secret";
 const alice = "--user alice:secret";
 const binary = bin("etcd");
 
-/** Runs the scenario in an empty folder, and returns a one-line summary. */
+/** Runs the standby replica scenario in an empty folder, and returns a one-line summary. */
 export async function runStandby(dir: string): Promise<string> {
   const destination = await openS3(dir);
   try {

@@ -22,7 +22,7 @@ const writers = 4;
 const keyCount = 200;
 const pauseMs = 10;
 
-/** Writes to random members until it is stopped. */
+/** Sends writes to random members until `stop` is called, and records the acknowledged ones. */
 export class WriteLoad {
   readonly acknowledged: Acknowledged[] = [];
   readonly #running: Promise<void>[];

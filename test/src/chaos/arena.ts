@@ -1,7 +1,7 @@
 /**
  * The network in which members run, so that any link between two of them can be cut in one or both directions while
- * clients reach all. The real one has a network namespace per member on one bridge. A cut gives the sender a wrong MAC
- * address for its peer, so packets vanish as with a pulled cable. It must run in its own enclosing namespace (see
+ * clients reach all. `NamespaceArena` has a network namespace per member on one bridge. A cut gives the sender a wrong MAC
+ * address for its peer, so packets vanish as with a pulled cable. That arena must run in an enclosing namespace (see
  * scripts/in-namespaces.mjs), which removes everything on exit.
  */
 import { execFileSync } from "node:child_process";
@@ -18,7 +18,7 @@ export interface Arena {
   place(name: string): Promise<Place>;
   /** Drops all traffic from one member to another. */
   cut(from: string, to: string): void;
-  /** Ends all cuts between members. */
+  /** Restores all links that `cut` has blocked. */
   heal(): void;
 }
 
@@ -31,7 +31,7 @@ export function openArena(kind: string): Arena {
 
 const nowhere = "02:77:ff:ff:ff:ff";
 
-/** Runs each member in a network namespace of its own, with real cuts and delays. */
+/** Runs each member in its own network namespace, where a cut really drops packets. */
 export class NamespaceArena implements Arena {
   readonly kind = "namespaces";
   readonly #numbers = new Map<string, number>();
@@ -46,7 +46,7 @@ export class NamespaceArena implements Arena {
 
   async place(name: string): Promise<Place> {
     const place = (): Place => ({ host: this.#host(name), ports: [2379, 2380], via: ["ip", "netns", "exec", name] });
-    // A repeated name belongs to a member of the next cluster.
+    // A later cluster reuses the member names, and with them the existing namespaces.
     if (this.#numbers.has(name)) return place();
     const number = this.#numbers.size + 1;
     this.#numbers.set(name, number);
@@ -80,7 +80,7 @@ function ip(args: string): void {
 
 /**
  * The arena for machines without namespaces: all members are on loopback, and a preloaded module (`blockade.ts`) delays
- * what each sends to the ports listed in its file.
+ * each member's traffic on the peer ports that are listed in that member's `.blocked` file.
  */
 export class SimulatedArena implements Arena {
   readonly kind = "simulated";

@@ -1,5 +1,5 @@
 /**
- * The members of a round, and their faults: only etcd-ts, only another server (`--exec`, for comparison), or two of
+ * Chooses the servers and faults of a round. The members are all etcd-ts, all another server (`--exec`, for comparison), or two of
  * another server with one etcd-ts member (`--beside`).
  */
 import type { SeededRandom } from "../harness/index.ts";
@@ -16,18 +16,18 @@ export interface Cast {
   readonly hasEtcd: boolean;
   /** Whether all members serve the v2 API. */
   readonly hasV2: boolean;
-  /** Mode of the bystander: `faults` tolerates unavailable members, `maintenance` no failed request. Undefined: no bystander. */
+  /** Mode of the `Bystander` client, if any. `faults` tolerates unavailable members, and `maintenance` tolerates no failed request. */
   readonly bystander: "faults" | "maintenance" | undefined;
   readonly episodes: ReadonlyMap<string, Episode>;
-  /** Returns the names of the episodes in the order of a round. */
+  /** Returns the names of the episodes in the order in which a round runs them. */
   order(random: SeededRandom): string[];
 }
 
 /** The server programs to run, and how often to inject each fault. */
 export interface CastOptions {
-  /** The program of all members. */
+  /** The server that all members run instead of etcd-ts (`--exec`). */
   readonly exec?: OtherServer | undefined;
-  /** The program of the second and third initial members. */
+  /** The server that the second and third initial members run instead of etcd-ts (`--beside`). */
   readonly beside?: OtherServer | undefined;
   /** Whether the episodes are maintenance instead of faults. */
   readonly isMaintenance: boolean;
@@ -36,7 +36,7 @@ export interface CastOptions {
 
 const neighbours = ["m2", "m3"];
 
-/** Returns the `Cast` for these options. */
+/** Returns the servers and faults of a round for these command line options. */
 export function castOf({ exec, beside, isMaintenance, times }: CastOptions): Cast {
   const other = beside ?? exec;
   const programOf = (name: string) => (beside === undefined ? exec : neighbours.includes(name) ? beside : undefined);

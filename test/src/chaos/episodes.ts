@@ -1,6 +1,6 @@
 /**
- * The faults. Each starts with a healthy cluster, injects its fault under load, measures the write outage, and leaves a
- * cluster that is healthy, or will be once the network heals.
+ * The fault episodes of the chaos suite. Each starts with a healthy cluster, injects its fault under load, measures the write outage,
+ * and leaves a cluster that is healthy, or will be once the network heals.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, type SeededRandom } from "../harness/index.ts";
@@ -105,7 +105,7 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   const { member } = await eventually("a learner is added", () =>
     client.call("Cluster.MemberAdd", { peerURLs: [next.peerUrl], isLearner: true }),
   );
-  // Run both together, so that a new member that fails to start is reported instead of blocking its promotion.
+  // Start and promote the member concurrently, so that a failed start is reported instead of blocking the promotion.
   await Promise.all([
     stage.run(next, "existing"),
     eventually("the learner is promoted", async () => {
@@ -128,7 +128,7 @@ export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   stage.cluster.forget(old);
 }
 
-/** All faults by name. Only the position of the last one matters. */
+/** All fault episodes, by name. `orderOf` decides the order in which they run. */
 export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["kill the leader", async (stage) => kill(stage, (await stage.roles()).leader, failoverMs)],
   ["kill a follower", async (stage) => kill(stage, (await stage.roles()).followers[0]!, followerMs)],

@@ -2,7 +2,7 @@
 import type { TxnRequest } from "@etcd-ts/proto";
 import type { AnyCall, Request } from "../sim/index.ts";
 
-/** Removes the parts of a request that etcd is known to get wrong; undefined if nothing remains. */
+/** Returns the request without the options that trigger known Go etcd bugs, or undefined if it must not be sent at all. */
 export function withoutEtcdsMistakes(asked: Request): Request | undefined {
   // Members of 3.4 list their local leases, which may be stale.
   if (asked.kind === "leases") return undefined;
@@ -13,9 +13,9 @@ export function withoutEtcdsMistakes(asked: Request): Request | undefined {
 }
 
 /**
- * Avoids two bugs of 3.4. After a read at a compacted or future revision, members diverge: the one that received the request changes nothing, and the
- * others do (etcd-io/etcd#18667). And a put with `ignore_lease` or `ignore_value` crashes all of them if an earlier open-ended delete removed the
- * key.
+ * Changes a transaction to avoid two bugs of etcd 3.4. After a read at a compacted or future revision, members diverge: the one
+ * that received the request changes nothing, and the others apply it (etcd-io/etcd#18667). And a put with `ignore_lease` or
+ * `ignore_value` crashes all members if an earlier open-ended delete removed the key.
  */
 function tame({ success, failure }: TxnRequest): void {
   for (const { requestRange, requestPut, requestTxn } of [...success, ...failure]) {

@@ -68,7 +68,7 @@ export class Load {
   }
 }
 
-/** Makes deletes of the whole key space begin after the bystander's keys. */
+/** Changes deletes of the whole key space to start after the `Bystander` client's keys, so that those survive. */
 function spareBystander({ requestDeleteRange, requestTxn }: Partial<RequestOp>): void {
   if (requestDeleteRange?.key[0] === 0) requestDeleteRange.key = afterBystander;
   if (requestTxn !== undefined) [...requestTxn.success, ...requestTxn.failure].forEach(spareBystander);

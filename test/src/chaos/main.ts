@@ -1,5 +1,5 @@
 /**
- * Rounds of faults on clusters of real processes, each round with a fresh cluster, until `--minutes` are over; at least one.
+ * Runs rounds of faults on real processes, each on a fresh cluster, until `--minutes` have passed. At least one round runs.
  * `--only` selects faults, `--times` repeats them, and `--maintenance` runs `maintenance-episodes.ts` instead.
  *
  * With `--beside "BINARY FLAG…"`, two of the three initial members are another server, and the faults are those of `mixed-episodes.ts`.

@@ -1,4 +1,4 @@
-/** Maintenance during which every member keeps running, so that no request of the bystander may fail. */
+/** Maintenance episodes. Every member keeps running during them, so no request of the `Bystander` client may fail. */
 import { services } from "@etcd-ts/proto";
 import { eventually } from "../harness/index.ts";
 import { requestOf } from "../sim/index.ts";
@@ -8,7 +8,7 @@ import type { Stage } from "./stage.ts";
 
 const timeoutMs = 30_000;
 
-/** Compacts up to the latest revision that the observer has received, through every member. */
+/** Sends each member in turn a Compact request for the latest known revision, and measures the write outage after each. */
 async function compact(stage: Stage): Promise<void> {
   const { recorder, cluster } = stage;
   for (const seat of stage.seatsOf(cluster.members)) {

@@ -1,6 +1,7 @@
 /**
- * Episodes for a cluster that mixes two implementations: each leaves the other behind until it needs a snapshot, leaders are killed, and all are
- * restarted. Then one foreign member is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat.
+ * Episodes for a cluster that mixes two implementations. A member of each kind falls behind until it needs a snapshot from the
+ * other kind, leaders are killed, and all members are restarted.
+ * Then one foreign member is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat.
  */
 import { eventually, type SeededRandom, snapshotsSentBy } from "../harness/index.ts";
 import { type Episode, episodes, replace } from "./episodes.ts";

@@ -3,7 +3,7 @@
  * one, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
  * capacity, that took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *
- * Time in which this process was stalled does not count, because it cannot measure then. It cannot detect that a member is
+ * Time in which this process was stalled does not count, because it cannot measure then. The suite cannot detect that a member is
  * starved of CPU, so at most one outage per round may exceed its limit by a quarter.
  */
 import type { Outage } from "./probe.ts";
@@ -14,7 +14,7 @@ export const electionMs = 1_000;
 export const limits = {
   /** The limit when the leader is killed, paused or partitioned. */
   failoverMs: 2 * electionMs,
-  /** A leader that receives nothing can still send until unacknowledged data fills its connections. No vote is granted until then. */
+  /** The limit when the leader can send but not receive. Its heartbeats prevent an election until its connections fill up. */
   stepDownMs: 2.5 * electionMs,
   /** The limit when the leader is shut down or removed, and transfers leadership first. */
   handoverMs: 1.5 * electionMs,
@@ -30,11 +30,11 @@ export interface Measured extends Outage {
   readonly fault: string;
   /** The longest acceptable outage for this fault. */
   readonly limitMs: number;
-  /** Terms that passed without a leader, or with a leader that no client observed. */
+  /** The number of terms that passed without a leader, or with a leader that no client observed. */
   readonly splits: number;
 }
 
-/** Lists outages that lasted longer than their faults allow. */
+/** Returns a complaint for each outage that exceeded its limit. A single outage within `heldUpFactor` of its limit is tolerated. */
 export function tooLong(measured: readonly Measured[]): string[] {
   const long = measured.filter((one) => netMs(one) > one.limitMs);
   const [only] = long;

@@ -8,7 +8,7 @@ import { type MethodInfo, services } from "@etcd-ts/proto";
 import * as grpc from "@grpc/grpc-js";
 import { type Answer, type AnyCall, type History, methods, type Request, type WatchLog } from "../sim/index.ts";
 
-/** Prefix of the bystander's keys, which sorts below every key of the load. */
+/** Prefix of the `Bystander` client's keys, which sorts below every key of the load. */
 export const bystanderPrefix = "/bystander/";
 
 /** One run of a member's process, and the connection to it. */
@@ -16,7 +16,7 @@ export class Seat {
   readonly name: string;
   readonly host: number;
   readonly life: number;
-  /** Host and port for clients. */
+  /** The `host:port` of the member's client listener. */
   readonly endpoint: string;
   readonly #client: grpc.Client;
   #isClosed = false;
@@ -83,7 +83,7 @@ export class Recorder {
   #sequence = 0;
   /** The highest revision that any client has seen. */
   latest = 1;
-  /** The highest revision that the observer has received. */
+  /** The highest revision received by `history.observer`, the watch on all keys. */
   observed = 1;
   /** The highest term seen in any response. */
   term = 0;

@@ -14,7 +14,7 @@ import { SideLoad } from "./side-load.ts";
 import { Stage } from "./stage.ts";
 import { Watcher } from "./watcher.ts";
 
-/** The wait after the load until short leases have certainly expired: their TTL, an election, and the spreading of expiries. */
+/** Time to wait after the load until all short leases have expired: their TTL, plus a margin for an election and staggered expiry. */
 const expiryMs = shortTtlSeconds * 1_000 + 6_000;
 const watcherCount = 3;
 const quietMs = 400;
@@ -73,7 +73,7 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
   const { measured, recorder } = stage;
   const { history, answered, latest } = recorder;
   const outcome = { history, complaints: stage.complaints, lastCallMs: 0, events: 0, lives: 0 };
-  // The failover time of a Go leader is not our guarantee, so it is not checked.
+  // Outage limits are not checked if the cluster has Go etcd members, because etcd-ts cannot guarantee their failover time.
   const complaints = [...checkHistory(outcome), ...(cast.hasEtcd ? [] : tooLong(measured))];
   if (complaints.length > 0)
     print(`the history, and what the members said and stored, are in ${saveEvidence(stage, complaints)}`);
@@ -94,7 +94,7 @@ function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[
   return dir;
 }
 
-/** Runs an action while clients write, watch, and change users and v2 keys. Then it lets them finish, and checks everything. */
+/** Runs `act` while clients write, watch, and change users and v2 keys. Then stops the clients and checks that the members agree. */
 async function underLoad(
   stage: Stage,
   { seed, cast, print }: Pick<RoundParts, "seed" | "cast" | "print">,
@@ -120,8 +120,8 @@ async function underLoad(
 }
 
 /**
- * Runs `act` while the bystander runs. Its problems count as violations, except with Go members, which are known to
- * lose leases.
+ * Runs `act` together with the `Bystander` client. That client's problems count as violations, except with Go members,
+ * which are known to lose leases.
  */
 async function observed(
   stage: Stage,

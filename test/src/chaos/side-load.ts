@@ -53,7 +53,7 @@ export class SideLoad {
     while (!this.#isStopped) {
       await sleep(this.#parts.random.below(2 * pauseMs));
       const seat = this.#parts.pick();
-      // A member that was just killed does not respond. The others must still agree on whether the request took effect.
+      // Ignore errors, such as from a killed member. `examine` checks that all members agree on whether the request took effect.
       if (seat !== undefined) await act(seat).catch(() => {});
     }
   }

@@ -33,7 +33,7 @@ export interface OtherServer {
   readonly flags: readonly string[];
 }
 
-/** Dependencies of a stage, and its random numbers. */
+/** The network, random number generator, recorder and server programs that a `Stage` uses. */
 export interface StageParts {
   readonly arena: Arena;
   readonly random: SeededRandom;
@@ -67,7 +67,7 @@ export class Stage {
     this.cluster = new ProcessCluster({ flags: commonFlags, place: (name) => this.#place(name) });
   }
 
-  /** Whether a member runs this project's server. */
+  /** Returns whether a member runs etcd-ts. */
   isOurs({ name }: ClusterMember): boolean {
     return this.#programOf(name) === undefined;
   }
@@ -105,7 +105,7 @@ export class Stage {
     if (this.#seats.get(seat.name) === seat) this.#seats.delete(seat.name);
   }
 
-  /** Runs `act` while a bystander uses the cluster, and resolves to its report. */
+  /** Runs `act` while a `Bystander` client uses the cluster, and resolves with that client's report. */
   async withBystander(expectsFaults: boolean, act: () => Promise<void>): Promise<BystanderReport> {
     const endpoints = this.cluster.members.map(({ endpoint }) => endpoint);
     const bystander = await Bystander.start({ endpoints, prefix: bystanderPrefix, expectsFaults });
@@ -119,7 +119,7 @@ export class Stage {
     return await bystander.stop();
   }
 
-  /** Gives the bystander other endpoints, as an operator would before removing a member. */
+  /** Switches the `Bystander` client to the endpoints of `members`, as an operator would before removing a member. */
   announce(members: readonly ClusterMember[]): void {
     this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }

@@ -14,9 +14,9 @@ export interface ConnectOptions {
   readonly path?: string;
   /** TLS options (CAs, client certificate and so on). Setting this enables TLS. */
   readonly tls?: ConnectionOptions;
-  /** Enables TLS with this dialer's certificates and verification, in place of Node's. */
+  /** The dialer whose certificates and verification replace Node's defaults. Setting it enables TLS. */
   readonly dialer?: TlsDialer | undefined;
-  /** Refuses a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
+  /** Whether to refuse a TLS server that selects no protocol by ALPN, such as a proxy that only terminates TLS. */
   readonly requiresAlpn?: boolean;
   /** Connect timeout, including the TLS handshake. Default: 10 s. */
   readonly timeoutMs?: number;
@@ -43,7 +43,7 @@ export function connect(options: ConnectOptions): Promise<ByteStream> {
     socket.once("error", onError);
     socket.once("close", onClose);
     socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", () => {
-      // The dialer has rejected the server, and the error follows.
+      // A destroyed socket means that the dialer rejected the server's certificate. An `error` event follows.
       if (socket.destroyed) return;
 
       const { alpnProtocol = "h2" } = stream;
@@ -76,7 +76,7 @@ interface Endpoint {
   readonly isSecure: boolean;
 }
 
-/** Connects to the endpoints of a client, with one dialer for those that use TLS. */
+/** Opens a client's connections to its endpoints. All TLS endpoints use the same `TlsDialer`. */
 export class SocketTransport {
   readonly #dialer: TlsDialer;
 

@@ -32,7 +32,7 @@ let slabUsedBytes = 0;
 export class DirectWriter {
   readonly #socket: Socket;
   /**
-   * Negative if writes must use the stream: with TLS, and for a connecting socket, whose descriptor may still change.
+   * The file descriptor, or -1 if writes must use the stream: with TLS, or while connecting, when the descriptor may change.
    */
   readonly #descriptor: number;
 
@@ -72,7 +72,7 @@ export class DirectWriter {
 export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
   if (!socket.writable) return true;
 
-  // Behind an unfinished write, the socket queues the chunk for as long as the peer does not read.
+  // If an earlier write is unfinished, the socket retains this chunk until the peer reads, which may take long.
   const chunk = socket.writableLength > 0 ? retainable(bytes) : bytes;
 
   // Node counts the chunk against the high-water mark even if the kernel accepted all of it synchronously.
@@ -86,7 +86,7 @@ export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
 export function readDirectly(socket: Socket, onChunk: (chunk: Uint8Array) => boolean): void {
   let hasTried = false;
   socket.on("data", (chunk: Buffer) => {
-    // Always a plain Uint8Array, so that the code that reads it stays monomorphic.
+    // Pass a plain Uint8Array instead of a Buffer, so that the receiver's code stays monomorphic.
     const goesOn = onChunk(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     if (hasTried || !goesOn || socket.readableLength > 0) return;
     hasTried = true;

@@ -1,12 +1,12 @@
 /**
- * A net or TLS socket as a ByteStream.
+ * Adapts a TCP, Unix or TLS socket to the `ByteStream` interface.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { ByteListener, ByteStream, PeerCertificate, PeerInfo, TlsPeer } from "../http2/index.ts";
 import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
 
-/** Wraps a connected socket; it takes over the socket's events with `attach`. */
+/** Wraps a connected socket as a `ByteStream`. `attach` forwards the socket's events to a listener. */
 export class NodeByteStream implements ByteStream {
   readonly #socket: Socket;
   readonly #direct: DirectWriter | undefined;
@@ -59,7 +59,7 @@ export class NodeByteStream implements ByteStream {
   }
 
   destroy(reason?: Error): void {
-    // The reason comes from the engine. Passing it on would emit an `error` event that the socket's owner must handle.
+    // Ignore `reason`: passing it to the socket would emit an `error` event that the socket's owner must handle.
     void reason;
     this.#socket.destroy();
   }

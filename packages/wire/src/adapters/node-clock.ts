@@ -3,11 +3,11 @@ import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
 import type { WireClock } from "../http2/index.ts";
 
-// Test frameworks replace the global timers with fake ones, under which no request would ever be flushed.
+// Capture the real timer functions. Under a test framework's fake timers, no request would ever be flushed.
 const { clearTimeout, setImmediate, setTimeout } = timers;
 
 const roundCountMax = 8;
-/** Node fires a timer with a longer delay at once, so longer delays are split. */
+/** Maximum delay of one Node timer. Node would fire a longer timer immediately, so longer delays are split. */
 const delayMsMax = 2 ** 31 - 1;
 
 /** A `WireClock` backed by `performance.now`, `setTimeout` and `setImmediate`. Fake timers do not affect it. */

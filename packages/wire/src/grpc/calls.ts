@@ -69,24 +69,24 @@ export interface StreamCall extends ServerCall {
   send(message: Uint8Array): boolean;
   /** Like `send`, but `encode` is called synchronously and writes the `sizeBytes` bytes of the message at `offset`. */
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean;
-  /** Like `send`, for `count` concatenated messages that each already have gRPC's 5-byte prefix. */
+  /** Like `send`, but takes `count` concatenated messages that each already have gRPC's 5-byte prefix. */
   sendFramed(frames: Uint8Array, count: number): boolean;
   /**
    * Starts a message of `sizeBytes` bytes that is too large to buffer. Send nothing else until `sendPiece` has written all of it. If
    * the call ends before that, the stream is reset with INTERNAL_ERROR, because no status can follow an incomplete message.
    */
   beginMessage(sizeBytes: number): void;
-  /** Sends the next bytes of that message, which must not be modified afterwards. Returns false as soon as anything is queued. */
+  /** Sends the next bytes after `beginMessage`. Do not modify them afterwards. Returns false if any data had to be queued. */
   sendPiece(bytes: Uint8Array): boolean;
   /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**
-   * Makes `sendFramed` also return false, for at most 100 ms, when it sent small messages and the client has more than
-   * half a flow-control window unread. For handlers that can batch their pending messages.
+   * Enables extra backpressure: `sendFramed` returns false, for at most 100 ms, if it sent small messages and the client has over
+   * half a flow-control window unread. Use it in handlers that can batch their pending messages.
    */
   limitUnread(): void;
   /**
-   * Enables a send deadline: the call is cancelled if the client reads too slowly for too long. For handlers that hold
+   * Enables a send deadline: the call is cancelled if the client reads too slowly for too long. Use it in handlers that hold
    * resources on the client's behalf.
    */
   limitStalls(): void;

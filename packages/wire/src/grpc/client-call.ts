@@ -1,6 +1,6 @@
 /**
- * The common part of a client's unary and streaming calls: response headers and trailers, deadline, cancellation, and the translation of HTTP/2
- * failures into gRPC codes ("Errors" in gRPC over HTTP2).
+ * The common part of a client's unary and streaming calls: response headers and trailers, deadline, cancellation, and the
+ * translation of HTTP/2 failures into gRPC codes ("Errors" in gRPC over HTTP2).
  */
 import type { HeaderBlock } from "../hpack/index.ts";
 import { connectionLost, ErrorCode, type StreamConnection } from "../http2/index.ts";
@@ -55,7 +55,7 @@ export abstract class GrpcClientCall extends MessageReceiver {
     this.endWith({ code, message, trailers: Metadata.empty, isUnprocessed });
   }
 
-  /** Releases the stream and reports the end of the call. Later calls are no-ops. */
+  /** Releases the stream and reports the end of the call. Does nothing if the call has already ended. */
   protected endWith(end: CallEnd): void {
     if (this.isEnded) return;
     this.isEnded = true;

@@ -99,7 +99,7 @@ export class GrpcClientStreamCall extends GrpcClientCall implements ClientStream
   }
 
   override onReset(code: number): void {
-    // A server may reset the stream after its trailers to stop our upload; the status stands.
+    // A server may reset the stream after its trailers, to stop the client from sending. The status from the trailers then applies.
     if (this.#end === undefined) super.onReset(code);
   }
 

@@ -1,5 +1,5 @@
 /**
- * A unary call of a client.
+ * The client side of a unary gRPC call.
  */
 
 import { type ClientCallOwner, GrpcClientCall } from "./client-call.ts";

@@ -1,14 +1,14 @@
 /**
  * Stops one connection from blocking the others. Node reads up to 2 MiB from a socket before it looks at the next, which can be tens
- * of thousands of requests. This wrapper pauses a connection for the rest of the event loop turn once its input has taken
- * `turnMs`. Only large chunks are timed: a small one means that the socket had no more.
+ * of thousands of requests. This wrapper pauses a connection for the rest of the event loop turn once processing its input
+ * has taken `turnMs`. Only large chunks are timed, because a small one means that the socket had no more data.
  */
 import type { ByteListener, ByteStream, PeerInfo, WireClock } from "../http2/index.ts";
 
 const turnMs = 2;
 const timedChunkBytes = 8 * 1024;
 
-/** A byte stream whose input yields to other connections. */
+/** Wraps a `ByteStream`, and pauses it until the end of the event loop turn after `turnMs` of processing its input. */
 export class FairReader implements ByteStream {
   readonly #stream: ByteStream;
   readonly #clock: WireClock;

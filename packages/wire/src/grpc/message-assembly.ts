@@ -49,7 +49,7 @@ export class MessageAssembly {
     return this.sizeBytes >= 0 && this.#filled === this.sizeBytes;
   }
 
-  /** Bytes of the message that have arrived. */
+  /** The number of message bytes received so far, without the prefix. */
   get receivedBytes(): number {
     return this.#filled;
   }

@@ -1,14 +1,14 @@
 /**
  * Buffers the incoming messages of a streaming call, and the half-close after them, while the reader is paused or not
- * yet attached. The buffer is bounded by count, and in size by the stream's receive window, which gets no credit
- * meanwhile.
+ * yet attached. The buffer is bounded by count, and in size by the stream's receive window, which is not replenished
+ * while messages are buffered.
  */
 import type { Http2Stream } from "../http2/index.ts";
 
 /** Maximum number of buffered messages. Needed because empty messages use almost no flow-control window. */
 const heldCountMax = 16_384;
 
-/** Delivers a stream's messages to their reader in order, and buffers them while it is paused. */
+/** Delivers a stream's messages to their reader in order, and buffers them while the reader is paused. */
 export class MessageGate {
   readonly #stream: Http2Stream;
   #messageListener: ((message: Uint8Array) => void) | undefined;

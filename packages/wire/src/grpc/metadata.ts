@@ -26,7 +26,7 @@ export class Metadata {
     return this.#entries.length;
   }
 
-  /** Appends an entry; bytes need a name that ends in `-bin`, text must be printable ASCII. */
+  /** Appends an entry. A binary value needs a name that ends in `-bin`, and a string value must be printable ASCII. */
   add(name: string, value: string | Uint8Array): this {
     assert(!this.#isSealed, "metadata of a peer is read only");
     const lower = name.toLowerCase();
@@ -49,13 +49,13 @@ export class Metadata {
     return this;
   }
 
-  /** First value of a name, or undefined. */
+  /** Returns the first value with this name, or undefined. */
   get(name: string): string | undefined {
     for (const [known, value] of this.#entries) if (known === name) return value;
     return undefined;
   }
 
-  /** Every value of a name, in order. */
+  /** Returns all values with this name, in order. */
   getAll(name: string): string[] {
     return this.#entries.filter(([known]) => known === name).map(([, value]) => value);
   }
@@ -67,7 +67,7 @@ export class Metadata {
     return value === undefined ? undefined : decodeBase64(value);
   }
 
-  /** The entries with their values as they are on the wire. */
+  /** Returns the entries in wire form, with binary values in base64. */
   entries(): IterableIterator<readonly [name: string, wireValue: string]> {
     return this.#entries.values();
   }

@@ -25,7 +25,7 @@ export class PieceReply implements ReplyPieces {
   readonly #sendDeadline: SendDeadline;
   #missingBytes: number;
   #writableListener: (() => void) | undefined;
-  /** Bytes that were queued at the last `onSent`, plus those written since. */
+  /** The number of bytes that were still queued at the last `onSent`, plus the number written since. */
   #burstBytes = 0;
   #needsDrain = false;
   #isShut = false;
@@ -60,7 +60,7 @@ export class PieceReply implements ReplyPieces {
     }
     const { isBlocked, limits, scheduler } = this.#stream.connection;
     this.#sendDeadline.onQueueChange(isBlocked ? this.#burstBytes - this.#waitingBytes() : 0);
-    // More pieces would only be queued. Enqueuing an empty chunk triggers `onSent` once the transport has drained.
+    // If the transport is blocked, enqueue an empty chunk, so that `onSent` is called once the transport has drained.
     if (isBlocked) scheduler.enqueue(this.#stream, noBytes);
     const hasRoom = !isBlocked && this.#waitingBytes() <= limits.sendHighWaterSize;
     this.#needsDrain ||= !hasRoom;

@@ -4,7 +4,7 @@
  */
 import { Http2Stream } from "../http2/index.ts";
 
-/** A stream that ignores everything. */
+/** The HTTP/2 stream of a rejected request. It ignores all further frames and events. */
 export class RefusedCall extends Http2Stream {
   override onHeaders(): void {}
   override onData(): void {}

@@ -26,7 +26,7 @@ export interface RequestFields {
   readonly timeoutMs: number;
   /** The `grpc-encoding`, or the empty string. */
   readonly encoding: string;
-  /** Announced body size, or -1. */
+  /** The `content-length` in bytes, or -1 if there is none. */
   readonly contentLength: number;
   /** Whether the content type is gRPC. Other requests go to the connection's `HttpService`, if it has one. */
   readonly isGrpc: boolean;
@@ -127,7 +127,7 @@ function refusalOf(builder: RequestBuilder, timeoutMs: number | undefined): Refu
   return undefined;
 }
 
-/** `application/grpc`, alone or with a subtype or parameters. */
+/** Returns whether the content type is `application/grpc`, alone or with a subtype or parameters. */
 function isGrpcContentType(value: string): boolean {
   if (!value.startsWith("application/grpc")) return false;
   const next = value[16];

@@ -19,7 +19,7 @@ const lastDataFrame = typeAndFlags(FrameType.data, Flag.endStream);
 /** Output buffer size above which it is written immediately, without waiting for the end of the turn. */
 export const flushSizeBytes = 512 * 1024;
 
-/** Size of the frame that carries a message of this size. */
+/** Returns the size in bytes of the DATA frame that carries a message of `messageSize` bytes. */
 export function messageFrameSize(messageSize: number): number {
   return frameHeaderSize + prefixSize + messageSize;
 }
@@ -38,14 +38,14 @@ export function putMessageHead(
   return at + frameHeaderSize + prefixSize;
 }
 
-/** Copies a message. For short messages a loop is faster than `set`. */
+/** Copies a message into `bytes` at offset `at`. For short messages a loop is faster than `set`. */
 export function putMessage(bytes: Uint8Array, at: number, message: Uint8Array): void {
   const size = message.length;
   if (size > 32) bytes.set(message, at);
   else for (let index = 0; index < size; index++) bytes[at + index] = message[index]!;
 }
 
-/** Whether a message can be sent now as one frame: the windows allow it and the transport is not blocked. */
+/** Returns whether a message can be sent now as one frame: the flow-control windows allow it and the transport is not blocked. */
 export function canSendMessage(stream: Http2Stream, messageSize: number): boolean {
   return stream.connection.canSend(stream, messageSize + prefixSize);
 }
@@ -93,7 +93,7 @@ function putData(stream: Http2Stream, bytes: Uint8Array): number {
     stream.sendWindow -= size;
     scheduler.windowBytes -= size;
     connection.hasSent(true);
-    // Add a short remainder to this burst: if the write blocked the transport, it would have to be copied and queued.
+    // Do not flush just before a short remainder. If the flush blocked the transport, the remainder would be copied and queued.
     const hasShortRest = at < bytes.length && bytes.length - at < burstSizeBytes;
     if (out.length >= burstSizeBytes && !hasShortRest) connection.writeOut();
   }

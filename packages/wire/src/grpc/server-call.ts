@@ -1,6 +1,6 @@
 /**
- * The common part of a server's unary and streaming calls: request fields, deadline, cancellation, and trailers that follow queued messages. A
- * call is its own HTTP/2 stream.
+ * The common part of a server's unary and streaming calls: request fields, deadline, cancellation, and sending the
+ * trailers after any queued messages. A call object is also the call's `Http2Stream`.
  */
 import type { HeaderBlock } from "../hpack/index.ts";
 import { ErrorCode, type PeerInfo, type StreamConnection } from "../http2/index.ts";

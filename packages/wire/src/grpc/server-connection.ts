@@ -27,7 +27,7 @@ export type Route =
   | { readonly kind: "unary"; readonly handler: (call: UnaryCall) => void }
   | { readonly kind: "stream"; readonly handler: (call: StreamCall) => void };
 
-/** The parts that the connections of a server share. */
+/** The routes, codecs and observer that all connections of a `GrpcServer` share. */
 export interface ServerShared {
   readonly routes: ReadonlyMap<string, Route>;
   readonly services: ReadonlySet<string>;
@@ -44,14 +44,14 @@ export interface ServerConnectionOptions extends ConnectionOptions {
 
 /** A parsed header block: a routed gRPC call, a plain HTTP request, or a rejection. */
 interface Request {
-  /** Set for a non-gRPC request if the connection has an HTTP service. */
+  /** The HTTP method, target and headers. Set only for a non-gRPC request on a connection with an HTTP service. */
   readonly httpHead?: HttpHead | undefined;
   readonly head: RequestFields | undefined;
   readonly route: Route | undefined;
   readonly refusal: Refusal | undefined;
 }
 
-/** The server's role on one connection. */
+/** The server side of one gRPC connection. It creates a call for each new stream. */
 export class GrpcServerConnection implements ConnectionRole, MessageIntake {
   readonly isServer = true;
   readonly connection: Http2Connection;

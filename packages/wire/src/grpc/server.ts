@@ -25,7 +25,7 @@ export interface GrpcServerOptions {
   readonly clock: WireClock;
   /** Overrides for individual limits in `defaultLimits`. */
   readonly limits?: Partial<WireLimits>;
-  /** Bounds the large requests that all connections receive at one time. Default: each connection has only its own bound. */
+  /** A limit, shared by all connections, on large requests being received at once. Default: only per-connection limits. */
   readonly uploadPool?: UploadPool | undefined;
   readonly observer?: WireObserver;
   /** Encodings accepted for incoming messages, in addition to `identity`. */
@@ -103,7 +103,7 @@ export class GrpcServer {
     return this.#routes;
   }
 
-  /** The buffered bytes that `shed` limits. Iterates over all streams. */
+  /** The total size of buffered requests and unsent responses, which `shed` limits. Reading it iterates over all streams. */
   get heldBytes(): number {
     let bytes = 0;
     for (const { connection } of this.#connections)
@@ -113,7 +113,7 @@ export class GrpcServer {
 
   /**
    * Bounds the unsent responses and incomplete requests of all connections together. If they exceed `bytesMax`, resets streams
-   * of the connections that hold the most, and returns their number. Takes a pass over all streams.
+   * of the connections that buffer the most. Returns the number of streams reset. Iterates over all streams.
    */
   shed(bytesMax: number, options?: { readonly sparesUploads?: boolean }): number {
     return shedBuffers(

@@ -1,12 +1,13 @@
 /** Bounds the memory that the streams of all connections hold: unsent responses and incomplete large requests. */
 import { ErrorCode, type Http2Connection, type Http2Stream } from "../http2/index.ts";
 
-/** Shedding continues down to this fraction of the limit, so that the next few messages do not trigger it again. */
+/** The fraction of the limit that `shedBuffers` reduces memory use to, so that the next few messages do not trigger it again. */
 const targetShare = 0.75;
 
 /**
- * If the streams hold more than `bytesMax`, resets some and returns their number: first those of the connection that holds the
- * most, largest first. The code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers
+ * If the streams hold more than `bytesMax`, resets some and returns how many. It starts with the connection that holds the
+ * most, and with its largest streams.
+ * The error code is ENHANCE_YOUR_CALM, which gRPC clients report as RESOURCE_EXHAUSTED. A status in trailers
  * could not be used, because it would have to wait behind the unsent bytes. With `sparesUploads`, incomplete requests do not count.
  */
 export function shedBuffers(

@@ -12,7 +12,7 @@ import { prefixOf, sendBytes, sendMessage } from "./send-message.ts";
 import { GrpcServerCall } from "./server-call.ts";
 import { GrpcCode, type GrpcStatus } from "./status.ts";
 
-/** Average message size from which batching has no benefit. */
+/** Average message size in bytes at or above which batching has no benefit, so `limitUnread` applies no backpressure. */
 const joinedSizeBytes = 16 * 1024;
 const okStatus: GrpcStatus = { code: GrpcCode.ok, message: "" };
 
@@ -21,7 +21,7 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
   readonly #gate = new MessageGate(this);
   #writableListener: (() => void) | undefined;
   #needsDrain = false;
-  /** The remaining bytes of the message that `beginMessage` has started. */
+  /** The number of bytes still to be sent of the message that `beginMessage` started. */
   #missingBytes = 0;
   #sendDeadline: SendDeadline | undefined = undefined;
   #unread: UnreadLimit | undefined = undefined;

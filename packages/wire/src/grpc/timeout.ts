@@ -1,5 +1,5 @@
 /**
- * The `grpc-timeout` field: at most eight digits and a unit, `TimeoutValue TimeoutUnit` of gRPC over HTTP2.
+ * Parses and formats the `grpc-timeout` header: at most eight digits followed by a unit (see "gRPC over HTTP2").
  */
 const unitMs: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1000, m: 1, u: 1e-3, n: 1e-6 };
 

@@ -24,12 +24,12 @@ export class DynamicTable {
     this.#evicted = evicted;
   }
 
-  /** The largest sum of entry sizes. */
+  /** The maximum total size of the entries, in bytes. */
   get capacityBytes(): number {
     return this.#capacityBytes;
   }
 
-  /** Entry by age, 0 being the newest; undefined when there is none. */
+  /** Returns the entry at position `age`, where 0 is the newest, or undefined if there is none. */
   get(age: number): HeaderField | undefined {
     if (age < 0 || age >= this.count) return undefined;
     return this.#ring[(this.insertedCount - 1 - age) & (this.#ring.length - 1)];

@@ -14,7 +14,7 @@ export const initialTableSizeBytes = 4096;
 
 /** Encodes the outgoing header blocks of one connection. */
 export class HpackEncoder {
-  /** Incremented whenever previously encoded blocks may have become invalid. */
+  /** A counter that is incremented whenever previously encoded blocks may have become invalid. */
   generation = 0;
   readonly #table: DynamicTable;
   readonly #positions = new Map<string, number>();
@@ -34,7 +34,7 @@ export class HpackEncoder {
     this.generation++;
   }
 
-  /** Begins a block: to be called before its first field. */
+  /** Begins a header block by writing any pending table size update. Call it before the first field. */
   begin(output: OutputBuffer): void {
     if (this.#announce < 0) return;
     this.#integer(output, 0x20, { prefixMax: 31, value: this.#announce });

@@ -6,7 +6,7 @@ import type { HeaderField } from "./header-field.ts";
 
 /** The fields of one HEADERS frame and its continuations, in order. */
 export class HeaderBlock {
-  /** The fields; incomplete when the list was too large. */
+  /** The decoded fields. The list is truncated if `isTooLarge` is set. */
   readonly fields: readonly HeaderField[];
   /** Whether the fields exceeded the decoder's list limit (sizes as in RFC 7541 section 4.1). */
   readonly isTooLarge: boolean;
@@ -43,7 +43,7 @@ export class HeaderBlockCache {
     return this.#blocks[slot];
   }
 
-  /** Offers a block that was decoded without changing the table. */
+  /** Caches a block if its octets were seen before. Call it only if decoding the block did not change the dynamic table. */
   offer(block: HeaderBlock, bytes: Uint8Array, start: number, end: number): void {
     if (end - start > cachedSizeMax) return;
     const hash = hashOf(bytes, start, end);

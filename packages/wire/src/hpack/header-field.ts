@@ -15,7 +15,7 @@ export const FieldKind = {
   host: 8,
 } as const;
 
-/** Number of a kind, one of `FieldKind`. */
+/** The kind of a header field: one of the values of `FieldKind`. */
 export type FieldKind = (typeof FieldKind)[keyof typeof FieldKind];
 
 const special = new Map<string, FieldKind>([
@@ -37,7 +37,7 @@ const special = new Map<string, FieldKind>([
 /** Size overhead of a table entry, in addition to its name and value (RFC 7541 section 4.1). */
 export const entryOverheadBytes = 32;
 
-/** An immutable name and value; octets are held as characters 0 to 255. */
+/** An immutable header field. Its name and value are Latin-1 strings, with one character per octet. */
 export class HeaderField {
   readonly name: string;
   readonly value: string;
@@ -69,14 +69,14 @@ function nameOctets(): Uint8Array {
   return allowed;
 }
 
-/** Whether a field name is non-empty and has only lowercase token characters (which exclude the colon). */
+/** Returns whether a field name is non-empty and has only lowercase token characters (which exclude the colon). */
 function isFieldName(name: string): boolean {
   for (let at = 0; at < name.length; at++) if (tokenOctets[name.charCodeAt(at)] !== 1) return false;
   return name.length > 0;
 }
 
 /**
- * Whether a value has no NUL, CR or LF (RFC 9113 section 8.2.1). The RFC also forbids leading and trailing whitespace,
+ * Returns whether a value has no NUL, CR or LF (RFC 9113 section 8.2.1). The RFC also forbids leading and trailing whitespace,
  * but clients send user metadata unchanged and Go servers accept it.
  */
 function isFieldValue(value: string): boolean {

@@ -37,7 +37,7 @@ function canonicalCodes(): Uint32Array {
   return assigned;
 }
 
-/** `children[2 * node + bit]`: a node when positive, the complement of a symbol when negative. */
+/** The Huffman tree. `children[2 * node + bit]` is the child node if positive, or a symbol's bitwise complement if negative. */
 const children = codeTree();
 
 function codeTree(): Int32Array {
@@ -58,7 +58,7 @@ function codeTree(): Int32Array {
 const noSymbol = 0x1ff;
 const failed = -1;
 
-/** `steps[16 * node + nibble]`: the next node in the low nine bits, and any completed symbol in the higher bits. */
+/** The decoder's transitions. `steps[16 * node + nibble]` has the next node in its low nine bits, and any decoded symbol above. */
 const steps = nibbleSteps();
 
 function nibbleSteps(): Int32Array {
@@ -84,7 +84,7 @@ function stepFrom(start: number, nibble: number): number {
   return node | (symbol << 9);
 }
 
-/** Nodes a string may end in: fewer than eight bits of padding, all ones. */
+/** For each tree node, 1 if a string may end there. Valid padding has fewer than eight bits, all ones. */
 const mayEnd = paddingNodes();
 
 function paddingNodes(): Uint8Array {
@@ -97,7 +97,7 @@ function paddingNodes(): Uint8Array {
   return allowed;
 }
 
-/** The maximum number of octets that `sizeBytes` of Huffman code can decode to. */
+/** Returns the maximum number of octets that `sizeBytes` of Huffman code can decode to. */
 export function huffmanDecodedSizeMax(sizeBytes: number): number {
   return Math.floor((sizeBytes * 8) / 5);
 }
@@ -123,7 +123,7 @@ export function decodeHuffman(input: { bytes: Uint8Array; start: number; end: nu
   return mayEnd[node] === 1 ? length : -1;
 }
 
-/** Size of the text in Huffman code, padding included. */
+/** Returns the size in bytes of the Huffman-encoded text, including padding. */
 export function huffmanSize(text: string): number {
   let bits = 0;
   for (let at = 0; at < text.length; at++) bits += lengths[text.charCodeAt(at) & 0xff]!;

@@ -82,12 +82,12 @@ for (let index = staticCount; index > 0; index--) {
   byField.set(`${name}\n${value}`, index);
 }
 
-/** Index of the static entry with this name and value, or 0. */
+/** Returns the index of the static entry with this name and value, or 0 if there is none. */
 export function staticIndexOf(name: string, value: string): number {
   return byField.get(`${name}\n${value}`) ?? 0;
 }
 
-/** Lowest index of a static entry with this name, or 0. */
+/** Returns the lowest index of a static entry with this name, or 0 if there is none. */
 export function staticIndexOfName(name: string): number {
   return byName.get(name) ?? 0;
 }

@@ -23,7 +23,7 @@ export interface HttpExchange {
   readonly cancelled: boolean;
   /** Calls `run` once if the exchange is cancelled before the response is complete. Replaces any previous listener. */
   onCancel(run: () => void): void;
-  /** Whether `begin` was called before. */
+  /** Whether `begin` has already sent the response headers. */
   readonly hasHead: boolean;
   /** Sends the status and headers. With `isWhole` the response ends there, without a body. */
   begin(status: number, fields: readonly OutgoingField[], isWhole: boolean): void;
@@ -34,7 +34,7 @@ export interface HttpExchange {
    * listener.
    */
   onWritable(run: () => void): void;
-  /** Ends the body, with these last bytes. */
+  /** Ends the response body, after sending `bytes` if given. */
   end(bytes?: Uint8Array): void;
   /** Abandons a started response, and resets the stream with INTERNAL_ERROR. */
   abort(): void;

@@ -11,7 +11,7 @@ export interface HttpHead {
 }
 
 /**
- * Excludes spaces and control characters, which are invalid in a path and could allow request smuggling through a
+ * Matches a valid request target. Spaces and control characters are excluded, because they could allow request smuggling through a
  * proxy.
  */
 const targetForm = /^(?:\/[\x21-\x7e\x80-\xff]*|\*)$/;

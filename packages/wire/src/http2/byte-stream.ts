@@ -37,7 +37,7 @@ export interface ByteStream {
   readonly peer: PeerInfo;
   /** The protocol that ALPN selected, or false if a TLS handshake selected none. Undefined without TLS. */
   readonly alpnProtocol?: string | false | undefined;
-  /** Sets whether the open stream keeps the process alive, as it does at first. Omit it if the stream never does. */
+  /** Sets whether the open stream keeps the process alive (the default). Streams that never keep it alive omit this method. */
   setRef?(hasRef: boolean): void;
 }
 
@@ -45,7 +45,7 @@ export interface ByteStream {
 export interface PeerInfo {
   /** The peer's `address:port`. For a Unix socket it is a path or empty. */
   readonly address: string;
-  /** Present when the stream is encrypted. */
+  /** The result of the TLS handshake, or undefined for a cleartext stream. */
   readonly tls: TlsPeer | undefined;
 }
 

@@ -3,8 +3,8 @@ import type { HeaderBlock } from "../hpack/index.ts";
 import type { Http2Stream } from "./stream.ts";
 
 /**
- * Creates the streams of a connection and receives its lifecycle events. Methods marked for the other side can be
- * no-ops.
+ * Creates the streams of a connection and receives its lifecycle events. A server can implement the methods marked
+ * "Client" as no-ops, and vice versa.
  */
 export interface ConnectionRole {
   readonly isServer: boolean;

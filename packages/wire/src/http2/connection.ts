@@ -24,8 +24,8 @@ import { StreamTable } from "./stream-table.ts";
 import type { UploadPool } from "./upload-pool.ts";
 
 /**
- * With more open streams than this, the flush is delayed by one turn to batch responses. Measured: it saves writes with
- * 20 and 64 streams, and adds latency with one.
+ * Number of open streams above which the flush is delayed by one turn to batch responses. Measured: the delay saves writes with
+ * 20 and 64 streams, and adds latency with a single stream.
  */
 const fewStreams = 8;
 
@@ -34,7 +34,7 @@ export interface ConnectionOptions {
   readonly stream: ByteStream;
   readonly clock: WireClock;
   readonly limits: WireLimits;
-  /** Bounds the large inbound messages of this connection and others together. */
+  /** A limit, shared with other connections, on large messages being received at once. */
   readonly uploadPool?: UploadPool | undefined;
 }
 
@@ -203,15 +203,15 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Records that HEADERS or DATA frames were sent. Useful ones refund the tokens that the peer's WINDOW_UPDATE frames
-   * cost.
+   * Records that HEADERS or DATA frames were sent. If `isUseful`, refunds the `AbuseBudget` tokens that the peer's
+   * WINDOW_UPDATE frames for them will cost.
    */
   hasSent(isUseful: boolean): void {
     this.inbound.pings.hasSent = true;
     if (isUseful) this.inbound.idleFrames.earn(2);
   }
 
-  /** Whether `sizeBytes` of data may go into the output buffer as one frame right now. */
+  /** Returns whether `sizeBytes` of data may go into the output buffer as one frame right now. */
   canSend(stream: Http2Stream, sizeBytes: number): boolean {
     return (
       stream.queue === undefined &&

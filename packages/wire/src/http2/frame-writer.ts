@@ -29,7 +29,7 @@ export function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value;
 }
 
-/** Frame type and flags in one number, as `putFrameHeader` takes them. */
+/** Packs a frame type and its flags into the single number that `putFrameHeader` takes. */
 export function typeAndFlags(type: number, flags: number): number {
   return (type << 8) | flags;
 }

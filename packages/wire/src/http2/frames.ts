@@ -1,5 +1,5 @@
 /**
- * The numbers of RFC 9113: frame types, flags, error codes, settings, sizes.
+ * The constants of RFC 9113: frame types, flags, error codes, settings and sizes. Every frame starts with this header:
  *
  *     +-----------------------------------------------+
  *     |                 Length (24)                   |
@@ -10,7 +10,7 @@
  *     +=+=============================================================+
  */
 
-/** Bytes before every frame's payload. */
+/** Size of the HTTP/2 frame header, in bytes. */
 export const frameHeaderSize = 9;
 
 /** Types of frames, from RFC 9113 section 6. */
@@ -26,12 +26,12 @@ export const FrameType = {
   windowUpdate: 8,
   continuation: 9,
 } as const;
-/** Number of a type in `FrameType`. */
+/** A numeric frame type from `FrameType`. */
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
 /** Flag bits; `ack` and `endStream` share a bit. */
 export const Flag = { endStream: 1, ack: 1, endHeaders: 4, padded: 8, priority: 0x20 } as const;
-/** Bit of a flag in `Flag`. */
+/** A single flag bit from `Flag`. */
 export type Flag = (typeof Flag)[keyof typeof Flag];
 
 /** Error codes, from RFC 9113 section 7. */
@@ -57,7 +57,7 @@ export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 /** Pseudo error code for `onReset`: the stream's connection was closed. */
 export const connectionLost = -1;
 
-/** Settings by their numbers, from RFC 9113 section 6.5.2. */
+/** The identifiers of the SETTINGS parameters, from RFC 9113 section 6.5.2. */
 export const SettingId = {
   headerTableSize: 1,
   enablePush: 2,
@@ -66,7 +66,7 @@ export const SettingId = {
   maxFrameSize: 5,
   maxHeaderListSize: 6,
 } as const;
-/** Number of a setting in `SettingId`. */
+/** A numeric setting identifier from `SettingId`. */
 export type SettingId = (typeof SettingId)[keyof typeof SettingId];
 
 /** The HTTP/2 client connection preface (RFC 9113 section 3.4). */

@@ -83,7 +83,7 @@ export class Guard {
     this.#watchdog.wakeAt(this.#blockedMs + this.#connection.limits.writeStallMs);
   }
 
-  /** Destroys the connection if it is still open after `timeoutMs`. */
+  /** Sets the deadline of a graceful shutdown: the connection is destroyed if it is still open after `timeoutMs`. */
   limitDrain(timeoutMs: number): void {
     this.#drainMs = this.#connection.clock.nowMs() + timeoutMs;
     this.#watchdog.wakeAt(this.#drainMs);

@@ -8,7 +8,7 @@
 /** Delays with no stream open: the ack may join other output after `ripeMs`, and is sent alone after `delayMs`. */
 const betweenCalls = { ripeMs: 100, delayMs: 200 };
 const besideStreams = { ripeMs: 0, delayMs: 20 };
-/** Amount of output that triggers the ack regardless of its age. */
+/** Number of bytes sent since the PING at which its ack is sent with the output, regardless of `ripeMs`. */
 const muchBytes = 16_384;
 
 /** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
@@ -18,7 +18,7 @@ export class HeldPong {
   #sentBytes = 0;
   #ages = betweenCalls;
 
-  /** Holds the ack of a PING received at `nowMs` with `streamCount` streams open. Take the previous ack first. */
+  /** Holds the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first for any previous ack. */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     this.#payload = payload;
     this.#ages = streamCount > 0 ? besideStreams : betweenCalls;
@@ -26,7 +26,7 @@ export class HeldPong {
     this.#sentBytes = 0;
   }
 
-  /** Takes the pending ack's payload if it should be sent with a write of `sizeBytes`. */
+  /** Removes and returns the pending ack's payload if it should be sent with a write of `sizeBytes`. */
   takeFor(sizeBytes: number, nowMs: number): Uint8Array | undefined {
     if (this.#payload === undefined) return undefined;
     this.#sentBytes += sizeBytes;
@@ -38,7 +38,7 @@ export class HeldPong {
     return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#ages.delayMs - nowMs);
   }
 
-  /** Takes the pending ack's payload, if any, regardless of its age. */
+  /** Removes and returns the pending ack's payload, if any, regardless of its age. */
   take(): Uint8Array | undefined {
     const payload = this.#payload;
     this.#payload = undefined;

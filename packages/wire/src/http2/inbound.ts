@@ -72,7 +72,7 @@ export class Inbound implements FrameSink {
   readonly uploads: UploadThrottle;
   readonly pings: PingPolicy;
   readonly idleFrames: AbuseBudget;
-  /** A peer may use the protocol's default window until it has our settings, even if ours is smaller. */
+  /** Maximum uncredited bytes on a stream. At least the default window, which a peer may use until it receives our SETTINGS. */
   readonly #streamBytesMax: number;
   readonly #resets: AbuseBudget;
   readonly #connection: ReceivingConnection;
@@ -185,7 +185,7 @@ export class Inbound implements FrameSink {
     const isEnd = (flags & Flag.endStream) !== 0;
     if (from === to && !isEnd && !this.#spend(cost.emptyData)) return;
     if (!expects(stream, to - from, isEnd)) return this.abort(stream, ErrorCode.protocolError);
-    // Set before the data is delivered, so that a synchronous response can close the stream.
+    // Set `remoteClosed` before delivering the data, so that a synchronous response can close the stream.
     stream.remoteClosed = isEnd;
     if (to > from) stream.onData(bytes, from, to);
     if (isEnd) this.#ended(stream);
@@ -211,7 +211,7 @@ export class Inbound implements FrameSink {
   #setInitialWindow(sizeBytes: number): void {
     const connection = this.#connection;
     writeSettings(connection.out, [[SettingId.initialWindowSize, sizeBytes]]);
-    // Refund the cost of the SETTINGS ack that this triggers.
+    // Refund in advance the tokens that the peer's SETTINGS ack will cost.
     this.idleFrames.earn(cost.settings);
     for (const stream of connection.streams.all()) this.#creditStream(stream);
     connection.scheduleFlush();

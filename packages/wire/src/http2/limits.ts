@@ -58,7 +58,7 @@ export interface WireLimits {
   readonly keepaliveTimeoutMs: number;
   /** Time without calls after which the connection is closed. */
   readonly idleTimeoutMs: number;
-  /** Minimum interval between a client's pings. An earlier ping is a strike; the third strike closes the connection. */
+  /** Minimum interval between a client's pings. The third ping that violates it closes the connection. */
   readonly pingIntervalMinMs: number;
   /** Whether a client may send keepalive pings with no call open. If false, a server allows one every two hours. */
   readonly allowsPingWithoutStream: boolean;

@@ -9,9 +9,9 @@ const idlePingIntervalMs = 2 * 3_600_000;
 
 /** Enforces the minimum ping interval for one client. */
 export class PingPolicy {
-  /** Set when HEADERS or DATA frames were sent since the last ping. */
+  /** Whether HEADERS or DATA frames were sent since the last ping. */
   hasSent = false;
-  /** Disables the policy, for clients that may not be gRPC clients. The frame rate limit still bounds their pings. */
+  /** Whether the policy is disabled, because the client may not be a gRPC client. The frame rate limit still bounds its pings. */
   isLifted = false;
   readonly #limits: WireLimits;
   #strikes = 0;

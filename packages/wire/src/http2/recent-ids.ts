@@ -17,7 +17,7 @@ export class RecentIds {
     }
   }
 
-  /** Whether the stream ID is still in the set. */
+  /** Returns whether the stream ID is still in the set. */
   has(id: number): boolean {
     return this.#ids.has(id);
   }

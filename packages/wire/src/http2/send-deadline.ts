@@ -19,8 +19,8 @@ export class SendDeadline {
   }
 
   /**
-   * Updates the deadline. Call it after bytes were queued or sent from the queue. `blockedBytes` have bypassed the queue and wait in a
-   * blocked transport.
+   * Updates the deadline. Call it after bytes were queued or sent from the queue. `blockedBytes` is the number of bytes that
+   * bypassed the queue and wait in a blocked transport.
    */
   onQueueChange(blockedBytes = 0): void {
     const { clock, limits, guard } = this.#stream.connection;

@@ -9,7 +9,7 @@ import { putFrameHeader, typeAndFlags } from "./frame-writer.ts";
 import { Flag, FrameType, frameHeaderSize, initialWindowSizeBytes, windowSizeMax } from "./frames.ts";
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 
-/** Output is written once it reaches this size, so that the peer can start reading and the buffer does not grow. */
+/** Size at which the output buffer is written to the transport, so that the peer can start reading and the buffer stays small. */
 export const burstSizeBytes = 128 * 1024;
 const worthwhileSizeBytes = 512;
 
@@ -52,7 +52,7 @@ export class SendScheduler {
     this.#ready.push(stream);
   }
 
-  /** Adds to the connection's window; false when it overflows. */
+  /** Increases the connection's send window by `sizeBytes`. Returns false if the window exceeds the protocol's maximum. */
   open(sizeBytes: number): boolean {
     this.windowBytes += sizeBytes;
     return this.windowBytes <= windowSizeMax;
@@ -118,6 +118,6 @@ function takeQueued(stream: Http2Stream, size: number, target: Uint8Array): void
   if (used > 0) queue.splice(0, used);
   stream.queuedBytes -= size;
 
-  // The peer may never extend the window, and the rest of a chunk would keep all of it alive.
+  // The window is exhausted, possibly for good. Copy a small remainder, so that it does not keep its whole buffer alive.
   if (size === stream.sendWindow && queue[0] !== undefined) queue[0] = retainable(queue[0]);
 }

@@ -9,7 +9,7 @@ const frameSizeMin = 16384;
 const frameSizeLimit = 2 ** 24 - 1;
 const countedStreamsMax = 2 ** 31 - 1;
 
-/** A frame with more settings than this is rejected as a flood. */
+/** Maximum number of settings in one frame. A frame with more is rejected as a flood. */
 const settingCountMax = 128;
 
 /** Limits that the peer has set for what we send. */
@@ -19,7 +19,7 @@ export class PeerSettings {
   initialWindowSize = initialWindowSizeBytes;
   frameSizeMax = frameSizeMin;
 
-  /** Applies a payload in order; returns the error code of the first bad value, or `noError`. */
+  /** Applies the settings in a SETTINGS payload in order. Returns the error code of the first invalid value, or `noError`. */
   apply(bytes: Uint8Array, start: number, end: number): number {
     if ((end - start) % 6 !== 0) return ErrorCode.frameSizeError;
     if (end - start > 6 * settingCountMax) return ErrorCode.enhanceYourCalm;

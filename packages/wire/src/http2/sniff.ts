@@ -1,6 +1,6 @@
 /**
  * Distinguishes HTTP/2 with prior knowledge from HTTP/1.1 by the first bytes of a connection, so that both can share a
- * port. No HTTP/1.1 method matches the HTTP/2 preface beyond its first letters.
+ * port. No HTTP/1.1 request line starts like the HTTP/2 preface, with `PRI * HTTP/2.0`.
  */
 import { clientPreface } from "./frames.ts";
 

@@ -22,7 +22,7 @@ export class StreamTable {
     return stream;
   }
 
-  /** Adds a stream, whose identifier must be new. */
+  /** Adds a stream, whose ID must not be in the table yet. */
   add(stream: Http2Stream): void {
     if (this.#size === this.#buckets.length) this.#grow();
     this.#link(stream);
@@ -43,7 +43,7 @@ export class StreamTable {
     this.#size--;
   }
 
-  /** All streams, in the order of their identifiers. */
+  /** Returns all streams, sorted by ID. */
   all(): Http2Stream[] {
     const streams: Http2Stream[] = [];
     if (this.#size === 0) return streams;

@@ -64,13 +64,13 @@ export abstract class Http2Stream {
   hasHead = false;
   /** Whether the stream was removed from its connection: closed, reset or disconnected. */
   isGone = false;
-  /** When `onDeadline` is due, or 0. */
+  /** The time at which `onDeadline` is called, or 0 for no deadline. */
   expiresMs = 0;
   /** Deadline at which the engine resets a stalled stream, or 0. */
   guardMs = 0;
   /** Chunks waiting for flow control or the transport, in order; undefined if there are none. */
   queue: Uint8Array[] | undefined = undefined;
-  /** Sum of the queued chunks, in bytes. */
+  /** Total size of the queued chunks, in bytes. */
   queuedBytes = 0;
   /** Whether the stream is in the scheduler's ready queue. */
   isReady = false;

@@ -5,7 +5,7 @@
  */
 import type { Http2Stream } from "./stream.ts";
 
-/** Maximum hold time, because a peer is free to delay its WINDOW_UPDATE frames. */
+/** Maximum duration of the backpressure. It is limited because a peer is free to delay its WINDOW_UPDATE frames. */
 const holdMaxMs = 100;
 
 /** Limits the data that one stream has sent and the peer has not read. */
@@ -20,7 +20,7 @@ export class UnreadLimit {
     this.#onEnd = onEnd;
   }
 
-  /** Whether the stream waits for its reader. */
+  /** Whether backpressure is currently applied, because the peer has too much unread data. */
   get isHolding(): boolean {
     return this.#timer !== undefined;
   }

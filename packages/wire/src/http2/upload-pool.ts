@@ -6,10 +6,10 @@
 import type { WireClock } from "./byte-stream.ts";
 
 const reservationMs = 500;
-/** While requests wait, expiry and `hasRoom` are checked at this interval. */
+/** The interval at which expired reservations and `hasRoom` are checked while requests are waiting. */
 const pollMs = 5;
 
-/** The size of a pool, and the state of the handlers behind it. */
+/** Options of an `UploadPool`: its clock, its size in bytes, and a backpressure check for the request handlers. */
 export interface UploadPoolOptions {
   readonly clock: Pick<WireClock, "nowMs" | "setTimer">;
   readonly bytesMax: number;
@@ -17,7 +17,7 @@ export interface UploadPoolOptions {
   hasRoom(): boolean;
 }
 
-/** The claim of one request on the pool. */
+/** One request's reservation of memory in an `UploadPool`. */
 export interface UploadReservation {
   /** Whether the request may be received. Stays true after the reservation has expired. */
   readonly isGranted: boolean;
@@ -32,10 +32,10 @@ interface Claim extends UploadReservation {
   onGranted(): void;
 }
 
-/** The memory for incomplete large requests, shared by connections. */
+/** A memory budget for incomplete large requests, shared by all connections of a server. */
 export class UploadPool {
   readonly #options: UploadPoolOptions;
-  /** This set and the next one are in order of arrival. */
+  /** The reservations that are not granted yet, in order of arrival. `#granted` has the same order. */
   readonly #waiting = new Set<Claim>();
   readonly #granted = new Set<Claim>();
   #grantedBytes = 0;
@@ -45,7 +45,7 @@ export class UploadPool {
     this.#options = options;
   }
 
-  /** Reserves `sizeBytes`. If that is not granted at once, `onGranted` is called when it is, from a timer. */
+  /** Reserves `sizeBytes`. If the reservation is not granted immediately, a timer calls `onGranted` once it is. */
   reserve(sizeBytes: number, onGranted: () => void): UploadReservation {
     const claim: Claim = { sizeBytes, isGranted: false, expiresMs: 0, onGranted, release: () => this.#release(claim) };
     if (this.#waiting.size > 0 || !this.#grant(claim)) {

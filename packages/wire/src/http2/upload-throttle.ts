@@ -20,32 +20,32 @@ export const throttledWindowSize = 4096;
  */
 const responseWaitMs = 5_000;
 
-/** Flow control of the connection, as the throttle drives it. */
+/** The flow-control operations of the connection that `UploadThrottle` calls. */
 export interface ThrottledWindows {
   /** Announces a new initial window size, and grants every stream the flow-control credit that is due under it. */
   setInitialWindow(sizeBytes: number): void;
-  /** Gives a stream the credit that is due to it. */
+  /** Sends a WINDOW_UPDATE for the stream if enough flow-control credit is due. */
   credit(stream: Http2Stream): void;
-  /** Bytes that a peer that obeys flow control can still send after the initial window was lowered. */
+  /** Returns the maximum number of bytes that a peer that obeys flow control can still send after the initial window was lowered. */
   inFlightBytesMax(): number;
 }
 
-/** A large message in memory. */
+/** The accounting record of one large inbound message. */
 interface Upload {
   readonly sizeBytes: number;
   receivedBytes: number;
-  /** When a complete message stops counting; infinite until it is complete. */
+  /** The time at which a complete request stops counting toward the budget. Infinity while the message is incomplete. */
   expiresMs: number;
-  /** Its claim on the pool, once it has made one. */
+  /** The message's reservation in the `UploadPool`, or undefined if none was requested. */
   reservation: UploadReservation | undefined;
 }
 
-/** The large inbound messages of one connection: at most one per stream. */
+/** Tracks the large inbound messages of one connection, at most one per stream, and admits them within a memory budget. */
 export class UploadThrottle {
   readonly #connection: StreamConnection;
   readonly #windows: ThrottledWindows;
   readonly #pool: UploadPool | undefined;
-  /** Messages that are not admitted, oldest first. They get no credit while the connection is throttled. */
+  /** Messages that are not yet admitted, oldest first. They get no credit while the connection is throttled. */
   readonly #queued = new Map<Http2Stream, Upload>();
   /** Messages whose whole size is reserved: those that were admitted, and complete ones that await their response. */
   readonly #admitted = new Map<Http2Stream, Upload>();
@@ -71,13 +71,13 @@ export class UploadThrottle {
     return this.#isThrottled && this.#queued.has(stream);
   }
 
-  /** Returns the bytes received so far of a stream's incomplete message; 0 if it has none, or a small one. */
+  /** Returns the number of bytes received of a stream's incomplete message, or 0 if it has no large incomplete message. */
   incompleteBytes(stream: Http2Stream): number {
     const upload = this.#queued.get(stream) ?? this.#admitted.get(stream);
     return upload?.expiresMs === Number.POSITIVE_INFINITY ? upload.receivedBytes : 0;
   }
 
-  /** Returns the window that a stream gets on top of the initial one, for the rest of its admitted or reserved message. */
+  /** Returns the extra window in bytes, beyond the initial window, that a stream gets to finish its admitted or reserved message. */
   extraWindow(stream: Http2Stream): number {
     const upload = this.#admitted.get(stream) ?? (this.#isThrottled ? undefined : this.#queued.get(stream));
     if (upload === undefined) return 0;
@@ -123,7 +123,7 @@ export class UploadThrottle {
     this.#adjust();
   }
 
-  /** Stops counting the message of a stream, if it has one, and admits the next. */
+  /** Stops counting the message of a stream, if it has one, and admits the queued messages that now fit. */
   release(stream: Http2Stream): void {
     if (this.#queued.size === 0 && this.#admitted.size === 0) return;
     (this.#queued.get(stream) ?? this.#admitted.get(stream))?.reservation?.release();

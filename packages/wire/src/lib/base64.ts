@@ -16,7 +16,7 @@ export function encodeBase64(bytes: Uint8Array): string {
   return text;
 }
 
-/** Decodes with or without padding; undefined when the text is not base64. */
+/** Decodes base64 with or without padding. Returns undefined if the text is not valid base64. */
 export function decodeBase64(text: string): Uint8Array | undefined {
   const end = text.endsWith("==") ? text.length - 2 : text.endsWith("=") ? text.length - 1 : text.length;
   if (end % 4 === 1 || (end !== text.length && text.length % 4 !== 0)) return undefined;

@@ -1,20 +1,20 @@
 /**
  * Free lists of byte arrays whose sizes are powers of two. In V8 a new array of some kilobytes costs a malloc, zeroing and often page
- * faults, and counts toward the next full garbage collection. That is far more than filling it costs.
+ * faults, and counts toward the next full garbage collection. Allocating it therefore costs far more than filling it.
  */
 
-/** Recycles arrays, and keeps a bounded amount of unused ones. */
+/** A pool of reusable byte arrays, with a limit on the memory of the unused ones. */
 export class BufferPool {
   readonly #idleBytesMax: number;
   /** Unused arrays, by the binary logarithm of their size. */
   readonly #idle: Uint8Array[][] = Array.from({ length: 33 }, () => []);
 
-  /** `idleBytesMax` limits the unused arrays of each size, so that one size cannot displace the others. */
+  /** `idleBytesMax` limits the total bytes of unused arrays per array size, so that one size cannot displace the others. */
   constructor(idleBytesMax: number) {
     this.#idleBytesMax = idleBytesMax;
   }
 
-  /** Returns an array of the next power of two that holds `sizeBytes`. It may contain old data. */
+  /** Returns an array whose length is `sizeBytes` rounded up to a power of two. It may contain old data. */
   take(sizeBytes: number): Uint8Array {
     const exponent = exponentFor(sizeBytes);
     return this.#idle[exponent]!.pop() ?? new Uint8Array(2 ** exponent);

@@ -4,7 +4,7 @@
  */
 const longSizeBytes = 512;
 
-/** The string whose character codes are `bytes[start, end)`. */
+/** Returns the string whose character codes are `bytes[start, end)`. */
 export function decodeLatin1(bytes: Uint8Array, start: number, end: number): string {
   if (end - start > longSizeBytes) return decodeLong(bytes, start, end);
   let text = "";

@@ -35,7 +35,7 @@ export class OutputBuffer {
     return at;
   }
 
-  /** The filled part, without a copy; valid until the next call of any method. */
+  /** Returns a view of the filled part. It is valid until the next call of any method. */
   view(): Uint8Array {
     return new Uint8Array(this.bytes.buffer, 0, this.length);
   }
@@ -46,7 +46,7 @@ export class OutputBuffer {
     if (this.bytes.length > keptSizeBytes) this.#replace(this.#initialSizeBytes);
   }
 
-  /** Empties the buffer and takes other memory. The last `view` stays valid until `reclaim`. */
+  /** Empties the buffer and switches to a new backing array. The last `view` stays valid until `reclaim`. */
   release(): void {
     this.#usualSizeBytes = Math.min(this.length, keptSizeBytes);
     if (this.#lent.length < lentCountMax) this.#lent.push(this.bytes);

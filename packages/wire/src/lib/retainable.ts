@@ -3,13 +3,13 @@
  * Buffer pool. A queue or cache that counts lengths can therefore hold a thousand times its bound, unless it stores `retainable` arrays.
  */
 
-/** V8 stores an array up to this size on its own heap. Copying it is cheaper than reading its `buffer`, which moves it off that heap. */
+/** Maximum size of an array that V8 stores on the JS heap. Copying one is cheaper than reading its `buffer`, which moves it off-heap. */
 const heapArrayBytesMax = 64;
 
 /** Returns `bytes`, or a copy of them, such that the result's underlying buffer is at most twice its length. */
 export function retainable(bytes: Uint8Array): Uint8Array {
   const fillsBuffer = bytes.length > heapArrayBytesMax && 2 * bytes.length >= bytes.buffer.byteLength;
 
-  // Not `slice`, which returns a view if `bytes` is a Buffer.
+  // Do not copy with `slice`, which returns a view if `bytes` is a Buffer.
   return fillsBuffer ? bytes : new Uint8Array(bytes);
 }

@@ -6,10 +6,10 @@ import type { ByteListener, ByteStream, PeerInfo } from "../http2/index.ts";
 
 const highWaterSize = 256 * 1024;
 
-/** One end of a pair. */
+/** One end of an in-memory connection whose bytes are delivered manually. */
 export class MemoryStream implements ByteStream {
   readonly peer: PeerInfo;
-  /** Written and not yet delivered. */
+  /** The chunks that were written and not yet delivered. */
   readonly outgoing: Uint8Array[] = [];
   /** Number of writes so far. */
   writeCount = 0;
@@ -26,7 +26,7 @@ export class MemoryStream implements ByteStream {
     this.peer = { address, tls: undefined };
   }
 
-  /** Two ends that are connected to each other. */
+  /** Returns two streams that are connected to each other. */
   static pair(): [MemoryStream, MemoryStream] {
     const one = new MemoryStream("127.0.0.1:1");
     const two = new MemoryStream("127.0.0.1:2");
@@ -43,7 +43,7 @@ export class MemoryStream implements ByteStream {
     return !this.#needsDrain;
   }
 
-  /** Bytes written and not yet delivered. */
+  /** The number of bytes written and not yet delivered. */
   get queuedBytes(): number {
     return this.outgoing.reduce((sum, bytes) => sum + bytes.length, 0);
   }

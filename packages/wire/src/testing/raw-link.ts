@@ -17,7 +17,7 @@ export class RawLink {
   readonly serverEnd: MemoryStream;
   readonly waiting: UnaryCall[] = [];
   readonly open: StreamCall[] = [];
-  /** Calls of `/t.T/Echo` that reached the handler. */
+  /** The number of calls of `/t.T/Echo` that reached the handler. */
   echoCount = 0;
 
   constructor(limits: Partial<WireLimits> = {}, http?: HttpService) {

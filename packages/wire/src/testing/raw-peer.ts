@@ -25,7 +25,7 @@ export const requestFields: readonly (readonly [string, string])[] = [
   ["te", "trailers"],
 ];
 
-/** The client end of a connection. */
+/** A test client that sends raw HTTP/2 frames and records the server's frames. */
 export class RawPeer {
   /** Every frame received, in order. */
   readonly frames: RawFrame[] = [];
@@ -88,7 +88,7 @@ export class RawPeer {
     this.frame(type, 0, id, payload);
   }
 
-  /** Encodes fields, in sync with the server's decoder. */
+  /** Returns the fields as an HPACK header block. Send blocks in order, to keep the server's dynamic table in sync. */
   block(fields: readonly (readonly [string, string])[], repeats = true): Uint8Array {
     const output = new OutputBuffer(256);
     this.#encoder.begin(output);
@@ -116,17 +116,17 @@ export class RawPeer {
     return { code: uint32(found.payload, 4), debug: String.fromCharCode(...found.payload.subarray(8)) };
   }
 
-  /** The codes of the RST_STREAM frames received for a stream. */
+  /** Returns the error codes of the RST_STREAM frames received for a stream. */
   resets(id: number): number[] {
     return this.#of(FrameType.rstStream, id).map(({ payload }) => uint32(payload, 0));
   }
 
-  /** The payload bytes received on a stream. */
+  /** Returns the total size of the DATA payloads received on a stream. */
   dataSize(id: number): number {
     return this.#of(FrameType.data, id).reduce((sum, { payload }) => sum + payload.length, 0);
   }
 
-  /** The fields of every header block received on a stream; blocks of all streams must be read in order, once. */
+  /** Returns the stream ID and fields of every header block received. Call it only once, because HPACK decoding is stateful. */
   sections(): { id: number; fields: Record<string, string> }[] {
     const found = this.frames.filter(({ type }) => type === FrameType.headers);
     return found.map(({ id, payload }) => {

@@ -8,10 +8,10 @@ import type { Arena } from "../arena.ts";
 /** The name of the database in `Arena.cut`. */
 export const database = "database";
 
-/** Only processes crash here, so the page cache is as good as a disk, and a busy disk cannot lengthen an outage. */
+/** PostgreSQL settings. fsync is off, because only processes crash in these tests and a busy disk must not lengthen an outage. */
 const settings = { fsync: "off", wal_retrieve_retry_interval: "100ms" };
 
-/** Whether a commit waits for the standby. */
+/** The PostgreSQL replication mode, which decides whether a commit waits for the standby. */
 export type Replication = "synchronous" | "asynchronous";
 
 /** The network and the databases of a journal cluster. */
@@ -64,7 +64,7 @@ export class DatabaseArena implements Arena {
     for (const link of this.#allLinks) link.reset();
   }
 
-  /** Waits until the standby has everything that the primary has now, then lets nothing more reach it until `failOver`. */
+  /** Waits until the standby has caught up, then freezes the primary's WAL sender, which stops replication until `failOver`. */
   async stallReplication(): Promise<void> {
     const [now] = await this.primary.query("SELECT pg_current_wal_flush_lsn() AS lsn");
     const caughtUp = `SELECT pid FROM pg_stat_replication WHERE flush_lsn >= '${now!["lsn"]}'`;
@@ -93,7 +93,7 @@ export class DatabaseArena implements Arena {
 
   async #stopPrimary(): Promise<void> {
     const stopped = this.primary.stop();
-    // A stopped process does not handle the postmaster's signal.
+    // The WAL sender that `stallReplication` froze cannot handle the postmaster's signal, so kill it.
     if (this.#stalledPid !== undefined) process.kill(this.#stalledPid, "SIGKILL");
     this.#stalledPid = undefined;
     await stopped;

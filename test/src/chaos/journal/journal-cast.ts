@@ -32,7 +32,7 @@ export async function wipe(
   await Promise.all(victims.map((victim) => stage.run(victim)));
 }
 
-/** Checks that the others continue to write without the leader, and that one of them takes over. */
+/** Checks that the followers continue to accept writes without the leader, and that one of them takes over. */
 async function withoutLeader(stage: Stage, fault: string, followers: readonly ClusterMember[]): Promise<void> {
   await stage.measure(fault, followers, blockedMs);
   await eventually(`${fault}: another server takes over`, async () => {
@@ -86,7 +86,7 @@ async function crashPrimary(stage: Stage, { primary }: DatabaseArena): Promise<v
   await stage.measure("primary restarted", stage.cluster.members, reconnectMs);
 }
 
-/** The primary dies with a commit that the standby lacks. */
+/** Stalls replication so that the primary has commits that the standby lacks, then fails over and measures the outage. */
 async function promoteStandby(stage: Stage, arena: DatabaseArena): Promise<void> {
   await arena.stallReplication();
   await sleep(300 + stage.random.below(700));

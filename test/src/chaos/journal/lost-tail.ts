@@ -11,12 +11,12 @@ import { castWith, wipe } from "./journal-cast.ts";
 
 const lostRevisions = 10;
 
-/** The arena, whose standby is asynchronous, and the seed. */
+/** The inputs of a lost-writes check: a `DatabaseArena` with an asynchronous standby, the seed and the output function. */
 export interface LostTailParts extends Pick<RoundParts, "seed" | "print"> {
   readonly arena: DatabaseArena;
 }
 
-/** Resolves once clients have seen revisions that the standby will never get. */
+/** Stalls replication, and resolves once clients have seen revisions that the standby will never get. */
 async function outrunStandby({ recorder }: Stage, arena: DatabaseArena): Promise<void> {
   await arena.stallReplication();
   const wanted = recorder.latest + lostRevisions;
@@ -60,14 +60,14 @@ export async function checkLossIsDetected({ arena, seed, print }: LostTailParts)
   }
 }
 
-/** Checks the checkers: loses entries, wipes every server that had them, and throws unless the history is rejected. */
+/** Tests the history checkers: loses journal entries, wipes every server that had them, and throws unless a violation is reported. */
 export async function checkLossIsReported({ arena, seed, print }: LostTailParts): Promise<void> {
   const loseEntries = async (stage: Stage) => {
     await outrunStandby(stage, arena);
     await wipe(stage, stage.cluster.members, () => arena.failOver());
     await sleep(2_000);
   };
-  // No bystander, because its violations would hide that the checkers found none.
+  // Run without the `Bystander` client, whose own complaints would hide it if the history checkers missed the loss.
   const cast = { ...castWith(new Map([["lose entries and all witnesses", loseEntries]])), bystander: undefined };
   const { complaints } = await runRound({ arena, seed, only: [], cast, print });
   const first = complaints.find((text) => /revision/.test(text));

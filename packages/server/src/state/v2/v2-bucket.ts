@@ -1,7 +1,7 @@
 /**
  * Persists the key space in the backend, with one record per node and one per history event. Both are staged only at
  * the commit: a node that changed a hundred times is written once, events that have left the history are never written,
- * and staging nodes in ID order is much cheaper than in order of change. Until then the log has them.
+ * and staging nodes in ID order is much cheaper than in order of change. Until the commit, the changes are durable only in the log.
  */
 import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -27,17 +27,17 @@ import {
 /** The v2 key space as loaded from the backend. */
 export interface LoadedV2 {
   readonly nodes: StoredNode[];
-  /** Oldest first, and without large values. */
+  /** The events of the history, oldest first and without large values. */
   readonly events: V2Event[];
   readonly index: number;
 }
 
 const pageEntries = 10_000;
-/** When the bucket is loaded, the values in an event record above this size are skipped without being parsed. */
+/** Maximum size of an event record that is parsed in full on load. The values in a larger record are skipped. */
 const parsedBytesMax = 8 * 1024;
-/** Events beyond this total size are staged ahead of the commit, so that they count toward the limit on staged bytes. */
+/** Maximum total size of unstaged events. Above it they are staged early, so that they count toward the limit on staged bytes. */
 const eventCharsMax = 1024 * 1024;
-/** Nodes beyond this size are staged early too. Up to it they wait, so that a node that changes again is written once. */
+/** Maximum total size of unstaged nodes. Below it, staging waits for the commit, so that a node that changes again is written once. */
 const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
 /** The number of characters staged in one event loop turn, which takes 2 to 4 ms with small nodes. */
@@ -50,13 +50,13 @@ const slicesMax = 1_000;
 /** The part of the backend that changes are staged in. */
 export type StagedStore = Pick<Backend, "put" | "delete" | "slice">;
 
-/** Collects changes and stages them. */
+/** Collects the changed nodes and new events of the v2 tree, and stages their records in the backend. */
 export class V2Bucket implements TreeObserver {
   readonly #backend: StagedStore;
   readonly #bytes = new RecordBytes();
-  /** The changed nodes. Each is marked as listed until it is staged or removed. */
+  /** The changed nodes. Each has `isListed` set until it is staged or removed. */
   #changed: TreeNode[] = [];
-  /** The nodes that had changed when staging began, marked in the same way. The smallest ID is last, and is staged next. */
+  /** The nodes taken from `#changed` for staging, sorted by descending ID. The last one is staged next. */
   #leaving: TreeNode[] = [];
   readonly #removed = new Set<number>();
   /** The number of slices staged for the upcoming commit. */
@@ -64,7 +64,7 @@ export class V2Bucket implements TreeObserver {
   #stagedIndex = 0;
   /** The index passed to `rewrite`, until it is staged. */
   #restoredIndex: number | undefined;
-  /** The newest event whose size was counted. */
+  /** The index of the newest event whose size was added to `#eventChars`. */
   #seenIndex = 0;
   /** The approximate size of the unstaged paths and values. A node counts once per change. */
   #nodeChars = 0;
@@ -164,7 +164,7 @@ export class V2Bucket implements TreeObserver {
     this.loaded(history.lastIndex);
   }
 
-  /** Notes that events up to an index are in the bucket already. */
+  /** Records that the events up to `index` are already in the bucket. */
   loaded(index: number): void {
     this.#stagedIndex = index;
     this.#seenIndex = index;
@@ -172,7 +172,7 @@ export class V2Bucket implements TreeObserver {
     this.#eventChars = 0;
   }
 
-  /** Stages the removal of everything. */
+  /** Stages the deletion of every record in the bucket, and discards unstaged changes. */
   clear(): void {
     for (let page = this.#page(); page.length > 0; page = this.#page())
       for (const { key } of page) this.#backend.delete(buckets.v2, key);
@@ -205,14 +205,14 @@ export class V2Bucket implements TreeObserver {
   }
 }
 
-/** Reads the bucket; undefined when it is empty. */
+/** Reads the v2 key space from the backend. Returns undefined if the bucket holds no nodes. */
 export function loadV2Bucket(backend: Backend): LoadedV2 | undefined {
   const nodes: StoredNode[] = [];
   const events: V2Event[] = [];
   const directories = new Map<number, string>();
   let restoredIndex = 0;
 
-  // Record by record: the events may be larger than the memory of the process.
+  // Read one record at a time, because all events together may not fit in memory.
   backend.scan(buckets.v2, (key, value) => {
     if (key[0] === recordTags.node) nodes.push(decodeNode(key, value, directories));
     else if (key[0] === recordTags.event) events.push(loadEvent(key, value));
@@ -228,7 +228,7 @@ function loadEvent(key: Uint8Array, record: Uint8Array): V2Event {
   return withoutValues(decodeEvent(key, withEmptyValues(record)));
 }
 
-/** Reads the event of an index that was staged or committed, and that the history still holds. */
+/** Reads the event with this index from the backend. The event must be staged or committed, and still within the history. */
 export function readStoredEvent(backend: Pick<Backend, "peek">, index: number): V2Event {
   const key = eventKey(index);
   const record = backend.peek(buckets.v2, key);

@@ -1,11 +1,11 @@
-/** The v2 key space's metrics, by etcd's names. They are read at scrape time, from counts that are kept anyway. */
+/** The metrics of the v2 key space, named as in etcd. They are computed at scrape time from the store's statistics. */
 import type { Metrics } from "../../ports/index.ts";
 import type { CountedOperation, V2Stats } from "./stats.ts";
 
-/** The counts of a key space. */
+/** The counters of `V2Store` that the metrics are computed from. */
 export interface CountedV2 {
   readonly stats: V2Stats;
-  /** Recursive reads, which are also counted in `stats.gets…`. */
+  /** The number of recursive reads. They are also counted in `stats.getsSuccess` and `stats.getsFail`. */
   readonly recursiveReads: { readonly success: number; readonly fail: number };
   readonly watchRequests: number;
 }

@@ -18,7 +18,7 @@ import { childPath, nameOf } from "./paths.ts";
 import { isIndex, readEvent } from "./read-event.ts";
 import type { StoredNode } from "./tree.ts";
 
-/** A record of the bucket that cannot be read. */
+/** Thrown when a record in the `v2` bucket cannot be decoded. */
 export class V2CorruptError extends Error {
   override readonly name = "V2CorruptError";
 }
@@ -115,7 +115,7 @@ export function nodeTexts(key: Uint8Array, bytes: Uint8Array): NodeTexts & { rea
   return { nameJson: nameJson!, ...indexes, expiration, dir: dir === "true", valueJson: valueJson! };
 }
 
-/** Returns the index of a snapshot that was restored. */
+/** Decodes the record that holds the v2 index of a restored snapshot. */
 export function decodeIndex(key: Uint8Array, bytes: Uint8Array): number {
   const index = parse(key, bytes);
   if (!equalBytes(key, indexKey) || !isIndex(index)) throw corrupt(key, "no index");

@@ -42,10 +42,10 @@ export class V2Store {
   #tree: V2Tree;
   #history: EventHistory;
   #stats = createStats();
-  /** Recursive reads since this member started. */
+  /** The number of recursive reads since this member started. */
   readonly #recursiveReads = { success: 0, fail: 0 };
   #watchRequests = 0;
-  /** The latest timestamp in an applied entry. Events of entries without one count their remaining TTLs from it. */
+  /** The latest timestamp in an applied entry. It serves as the current time for the TTLs of entries that have no timestamp. */
   #nowNs = 0n;
 
   private constructor(backend: Backend) {
@@ -103,12 +103,12 @@ export class V2Store {
     return this.#tree.expiringCount > 0;
   }
 
-  /** A copy of the counts so far. */
+  /** A copy of the operation counters, with the current number of watchers. */
   get stats(): V2Stats {
     return { ...this.#stats, watchers: this.#hub.count };
   }
 
-  /** Recursive reads, which are also counted in the gets of `stats`. */
+  /** The number of recursive reads. They are also counted as gets in `stats`. */
   get recursiveReads(): { readonly success: number; readonly fail: number } {
     return this.#recursiveReads;
   }
@@ -132,7 +132,7 @@ export class V2Store {
     return result;
   }
 
-  /** Reads this member's tree as it is. */
+  /** Reads a node from this member's local tree, without going through Raft. */
   read({ path, recursive, sorted, nowMs }: ReadOptions): V2Result {
     return this.#read({ path, recursive, sorted }, nanosOf(nowMs));
   }
@@ -165,7 +165,7 @@ export class V2Store {
     return watcher;
   }
 
-  /** Call it after every batch of changes. It stages the changes that are too large to wait for the next commit. */
+  /** Stages pending changes if they are too large to wait for the next commit. Call it after every batch of changes. */
   stage(): void {
     this.#bucket.stage(this.#history);
   }
@@ -191,7 +191,7 @@ export class V2Store {
     this.#stats = { ...this.#stats, ...stats };
   }
 
-  /** Sets the index and clears the event history; nodes and watches stay. For trees that are known to be small. */
+  /** Sets the v2 index and clears the event history, but keeps nodes and watches. Use it only for small trees. */
   renumber(index: number): void {
     const { nodes } = decodeV2Snapshot(this.encodeSnapshot());
     this.#rewrite({ nodes, index, events: [] });
@@ -230,7 +230,7 @@ export class V2Store {
   }
 }
 
-/** Converts milliseconds of a clock to the nanoseconds that the tree counts in. */
+/** Converts milliseconds to nanoseconds, the time unit of the v2 tree. */
 export function nanosOf(ms: number): bigint {
   return BigInt(Math.trunc(ms * 1000)) * 1000n;
 }

@@ -31,7 +31,7 @@ export interface V2Watcher {
   close(): void;
 }
 
-/** A watcher as the hub keeps it. */
+/** The implementation of `V2Watcher`: a queue of events that `V2WatchHub` pushes to. */
 export class HubWatcher implements V2Watcher {
   readonly options: WatchOptions;
   readonly sinceIndex: number;
@@ -88,12 +88,12 @@ export class HubWatcher implements V2Watcher {
   }
 }
 
-/** Holds the watchers that wait, by their paths. */
+/** Holds the active watchers by path, and delivers events to them. */
 export class V2WatchHub {
   readonly #byPath = new Map<string, Set<HubWatcher>>();
   #count = 0;
 
-  /** Number of watchers that wait now. */
+  /** The number of currently registered watchers. */
   get count(): number {
     return this.#count;
   }

@@ -14,7 +14,7 @@ export type Layer = Map<Bucket, StagedWrites>;
 /** Estimated memory overhead of each staged entry, in addition to its key and value. */
 const entryOverheadBytes = 64;
 
-/** Holds both layers, and reads through them. */
+/** Holds the active and frozen layers of staged writes, and merges them into reads. */
 export class BackendOverlay {
   #active: Layer = new Map();
   #frozen: Layer | undefined;
@@ -31,7 +31,7 @@ export class BackendOverlay {
     return value === undefined ? this.#frozen?.get(bucket)?.get(key) : value;
   }
 
-  /** Returns whether anything of the bucket is staged. */
+  /** Returns whether the bucket has any staged writes. */
   holds(bucket: Bucket): boolean {
     return this.#active.has(bucket) || this.#frozen?.has(bucket) === true;
   }

@@ -54,7 +54,7 @@ export class CommitQueue {
   }
 }
 
-/** Lets the pre-commit hooks stage a batch each. Returns whether all are done, or the promise of the first hook that must wait. */
+/** Calls each pre-commit hook to stage one batch. Returns whether all are done, or the promise of the first hook that must wait. */
 export function stageLast(stagers: readonly (() => boolean | Promise<void>)[]): boolean | Promise<void> {
   let isAll = true;
   for (const stage of stagers) {

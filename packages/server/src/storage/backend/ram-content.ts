@@ -1,4 +1,4 @@
-/** The content of a backend in memory, which the embedded backend and the fake for tests share. */
+/** In-memory storage for buckets, used by both the embedded `RamBackend` and the test `MemoryBackend`. */
 
 import { successor } from "../../lib/bytes.ts";
 import { SortedBytesMap } from "../../lib/sorted-bytes-map.ts";

@@ -22,7 +22,7 @@ export class StagedWrites {
   readonly #map = new SortedBytesMap<Staged>();
   readonly #blocks: Block[] = [];
   readonly #packFromEntries: number;
-  /** The highest key of all. */
+  /** The highest key staged so far, in the map or in a block. */
   #lastKey: Uint8Array | undefined;
 
   constructor(options = { packFromEntries }) {
@@ -99,7 +99,7 @@ class Block {
     this.add(key, value);
   }
 
-  /** Returns false when the entry does not fit. */
+  /** Appends an entry to the block. Returns false if it does not fit. */
   add(key: Uint8Array, value: Uint8Array): boolean {
     const keyAt = this.#offsets[2 * this.count]!;
     const valueAt = keyAt + key.length;

@@ -23,7 +23,7 @@ export function importedSizePair(databaseBytes: number, storeBytes = 0): Backend
   return { key: importedSizeKey.slice(), value };
 }
 
-/** Returns the record, if the store was imported. If the record has no store size yet, `storeBytes` is staged as that. */
+/** Returns the record, if the store was imported. If the record has no store size yet, stages it with `storeBytes`. */
 export function settleImportedSize(
   backend: Pick<Backend, "get" | "put">,
   storeBytes: number,

@@ -22,13 +22,13 @@ const wholeBuckets: readonly Bucket[] = [alarm, auth, authRoles, authUsers, clus
 const knownBuckets: readonly string[] = [...wholeBuckets, members, membersRemoved, meta, "test"];
 const compactions = ["finishedCompactRev", "scheduledCompactRev"] as const;
 
-/** Revisions are exact up to 2^53 - 1. A database must leave room for a billion more. */
+/** The highest revision that can be imported. It leaves room for a billion more below 2^53, where numbers lose precision. */
 const revisionMax = BigInt(Number.MAX_SAFE_INTEGER - 1e9);
 const revisionBytes = 17;
 /** The size of the header of a bbolt page, and of each element in it. */
 const headerBytes = 16;
 
-/** A database that is intact but holds something that this server cannot keep. */
+/** Thrown for a database file whose structure is intact, but whose content this server cannot import. */
 export class UnsupportedDatabaseError extends Error {
   override readonly name = "UnsupportedDatabaseError";
 }
@@ -92,7 +92,7 @@ function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): Backe
   return keyed.sort((a, b) => compareBytes(a.key, b.key));
 }
 
-/** An unknown bucket comes from a newer release, or is a known one whose name was damaged. */
+/** Throws if an unknown bucket holds data. Such a bucket comes from a newer release, or its name is corrupt. */
 async function checkBuckets({ root }: BoltFile): Promise<void> {
   for await (const found of root.slices()) {
     for (const bucket of found) {
@@ -108,7 +108,7 @@ async function checkBuckets({ root }: BoltFile): Promise<void> {
   }
 }
 
-/** Returns the bytes that a leaf takes in the file. Throws for an entry that etcd never writes. */
+/** Returns the size in bytes of a leaf page with these entries. Throws for an entry that etcd never writes. */
 function leafBytes(bucket: Bucket, entries: readonly BoltEntry[]): number {
   let bytes = headerBytes;
   for (const { key: name, value, isBucket, offset } of entries) {

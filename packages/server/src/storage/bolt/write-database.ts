@@ -21,11 +21,11 @@ import { readExtensionRecords } from "./extension-records.ts";
 /** The content of a file, from a single point in time. */
 export interface DatabaseContent {
   readonly view: Pick<BackendView, "scan" | "get">;
-  /** `3.6.0` and later; undefined for an older cluster. */
+  /** The storage version to record, `3.6.0` or later. Undefined for an older cluster. */
   readonly storageVersion: string | undefined;
   /** The key prefixes of the records of extensions to include. */
   readonly extensionPrefixes: readonly string[];
-  /** Gives every lease its full TTL: by default, Go etcd would renew it only for the checkpointed time. */
+  /** Whether to omit the checkpointed remaining TTL of leases, so that Go etcd renews each lease for its full TTL. */
   readonly dropsLeaseCheckpoints?: boolean;
 }
 
@@ -34,7 +34,7 @@ export function storageVersionOf(clusterVersion: string | undefined): string | u
   return clusterVersion !== undefined && compareMinor(clusterVersion, "3.6.0") >= 0 ? clusterVersion : undefined;
 }
 
-/** Work between two yields: about a millisecond. */
+/** Maximum number of entries and bytes scanned between two yields, which takes about a millisecond. */
 const slice = { limit: 1000, bytesMax: 256 * 1024 } as const;
 
 const { alarm, auth, authRoles, authUsers, cluster, key, lease, members, membersRemoved, meta } = buckets;
@@ -44,8 +44,8 @@ const metaNames = ["confState", "consistent_index", "finishedCompactRev", "sched
 const encoder = new TextEncoder();
 
 /**
- * Writes the file in slices of work; returns its layout. As `BulkWriter` does: without `write` it only computes the layout; given
- * that layout, it writes the bytes in order.
+ * Writes the database file, yielding regularly, and returns its layout. Call it twice: without `write` to compute the layout, and
+ * then with that layout and `write` to produce the bytes in order.
  */
 export function* writeDatabase(
   { view, storageVersion, extensionPrefixes, dropsLeaseCheckpoints }: DatabaseContent,
@@ -86,7 +86,7 @@ interface Scan {
   readonly omitsValues?: boolean;
 }
 
-/** Substitutes a zero-filled record of the full size for each whose value was omitted. The layout depends only on sizes. */
+/** Wraps `visit` to replace a record whose value was omitted with zeros of its full size. The layout depends only on sizes. */
 function measuring(visit: VisitEntry): VisitEntry {
   let blank = new Uint8Array(0);
   return (name, record, omittedBytes = 0) => {

@@ -8,7 +8,7 @@ import { crc32c } from "@node-rs/crc32";
 const nativeFromBytes = 256;
 const polynomial = 0x82f63b78;
 
-/** Eight tables of 256: table k advances a byte over k zero bytes. */
+/** Eight lookup tables of 256 entries. Table k holds the CRC of each byte followed by k zero bytes. */
 const tables = buildTables();
 
 /** Returns the checksum `crc` (0 to start) extended by `bytes[start, end)`. */

@@ -139,8 +139,8 @@ export class LogCollector {
   }
 
   /**
-   * Returns whether the entries read so far continue from the snapshot. An etcdctl backup starts after its snapshot and
-   * records it only after the entries; there, superseded entries are recognized by a lower term.
+   * Returns whether the entries read so far continue from the snapshot. In a WAL from `etcdctl backup`, the snapshot's
+   * record comes after the entries that follow the snapshot. In that case, superseded entries are recognized by a lower term.
    */
   #goesOnFrom({ term }: walpb.Snapshot): boolean {
     if (this.#termAtStart !== undefined) return this.#termAtStart === term;
@@ -148,7 +148,7 @@ export class LogCollector {
   }
 }
 
-/** Collects only the snapshot records that raft may start from: those whose index was committed. */
+/** Collects the snapshot records that Raft may start from, which are those whose index was committed. */
 export class SnapshotCollector {
   readonly #snapshots: walpb.Snapshot[] = [];
   #commit = 0;

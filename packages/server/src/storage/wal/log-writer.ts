@@ -23,15 +23,15 @@ import { WalFailedError } from "./wal-errors.ts";
 import type { WalMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
 
-/** Size at which a group is closed. The batch that exceeds it is still included. */
+/** Size in bytes at which a group commit takes no more batches. The batch that exceeds this size is still included. */
 const groupBytes = 4 * 1024 * 1024;
-/** Records that need no fsync are buffered in memory up to this size. */
+/** Maximum total size of records that need no fsync and are buffered in memory instead of written. */
 const unwrittenBytesMax = 64 * 1024;
-/** Larger writes are handed to the thread pool. */
+/** Maximum size of a write on the event loop. Larger writes run in the thread pool. */
 const directWriteBytesMax = 512 * 1024;
 /** Maximum number of queued batches. Exceeding it means that the caller ignores acknowledgements. */
 const queueMax = 65_536;
-/** An fsync slower than this logs a warning, as in etcd. */
+/** The fsync latency above which a warning is logged, as in etcd. */
 const slowSyncMs = 1000;
 
 /** Entries and hard state that raft makes durable together. */
@@ -65,7 +65,7 @@ export interface LogWriterState {
   readonly metadata: Uint8Array;
   readonly segmentSizeBytes: number;
   readonly syncMode: SyncMode;
-  /** Oldest first; the last one is written to. The writer owns them. */
+  /** The open segments, oldest first. The writer takes ownership of them, and appends to the last one. */
   readonly segments: Segment[];
   /** End offset of the records in the last segment. */
   readonly offset: number;
@@ -86,9 +86,9 @@ interface Group {
 
 /** Appends to a WAL. The subclass `Wal` creates and opens WALs, and removes obsolete segments. */
 export class LogWriter {
-  /** Returns whether an fsync may run on the event loop, which a disk that hangs would then block. */
+  /** Returns whether an fsync may run on the event loop, where a hung disk would block the whole process. */
   mayBlock: () => boolean = () => true;
-  /** The latencies of the last fsyncs. */
+  /** The latencies of the most recent fsyncs. */
   readonly recentSyncs = new RecentSyncs();
   readonly #deps: LogWriterDeps;
   readonly #state: LogWriterState;
@@ -319,7 +319,7 @@ export class LogWriter {
     onWritten(failed);
   }
 
-  /** Acknowledges a group that was written, or fails the WAL. */
+  /** Acknowledges a group that was written, or marks the WAL as failed if there is an error. */
   #end(group: Group, error: Error | undefined): void {
     if (error !== undefined) {
       this.#fail(error, group.batches);
@@ -347,7 +347,7 @@ export class LogWriter {
     else if (this.#offset >= this.#cutAtBytes / 2) this.#supply.prepare();
   }
 
-  /** Fails these batches, all queued ones and all later ones. */
+  /** Marks the WAL as failed, and reports the error to `batches` and to all queued batches. Later appends fail too. */
   #fail(cause: Error, batches: readonly QueuedBatch[]): void {
     const path = `${this.#state.dir}/${this.#tail.name.name}`;
     const failure = new WalFailedError(cause, path);
@@ -391,7 +391,7 @@ export class LogWriter {
     this.#cutAtBytes = this.#state.segmentSizeBytes;
     log.info("created a new WAL segment", { path: `${this.#state.dir}/${this.#tail.name.name}` });
 
-    // Release the unused preallocated space. Readers are unaffected if this fails.
+    // Release the unused preallocated space. Readers are unaffected if the truncation fails.
     await full.file.truncate(fullBytes).catch((error: DiskError) => {
       log.warn("failed to truncate a full WAL segment", { path: full.name.name, error: error.message });
     });

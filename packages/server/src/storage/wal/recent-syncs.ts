@@ -1,10 +1,10 @@
 /** Keeps the latencies of a WAL's last fsyncs, so that members can compare their disks. */
 
 const samplesMax = 64;
-/** The minimum number of samples needed to judge a disk. */
+/** The minimum number of samples needed to report a median. */
 const samplesMin = 5;
 
-/** A ring of the latest fsync latencies. An idle member keeps those of its last writes. */
+/** A ring buffer of the latest fsync latencies. Samples do not expire while the member is idle. */
 export class RecentSyncs {
   readonly #samplesMs = new Float64Array(samplesMax);
   #count = 0;

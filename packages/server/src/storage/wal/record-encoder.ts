@@ -20,7 +20,7 @@ import {
 } from "./frame.ts";
 
 const bufferBytes = 64 * 1024;
-/** A buffer that grew beyond this size is released once it is empty. */
+/** Maximum size of a buffer that is reused. A larger one is released by `clear`. */
 const bufferBytesKept = 8 * 1024 * 1024;
 /** Maximum, and most common, size of the checksum field (tag and varint). This much is reserved before the data. */
 const crcFieldBytes = 6;

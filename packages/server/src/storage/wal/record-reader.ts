@@ -51,7 +51,7 @@ export class RecordReader {
     this.#visit = visit;
   }
 
-  /** Checksum of all data read. */
+  /** The rolling checksum of all records read so far. */
   get crc(): number {
     return this.#crc;
   }

@@ -30,7 +30,7 @@ export function parseSegmentName(name: string): SegmentName | undefined {
     : undefined;
 }
 
-/** Returns the segments in a directory, oldest first; none when there is no such directory. */
+/** Returns the segments in a directory, oldest first. Returns an empty list if the directory does not exist. */
 export async function listSegments(disk: Disk, dir: string): Promise<SegmentName[]> {
   if ((await disk.stat(dir)) === undefined) return [];
   const names = await disk.readdir(dir);

@@ -1,7 +1,7 @@
 /**
  * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
  * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
- * overwritten. The caller must rename a file before its temporary name comes up again. At most one spare file exists.
+ * overwritten. The caller must rename a file before its temporary name is reused. At most one spare file exists.
  *
  * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records.
  * Appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
@@ -26,7 +26,7 @@ export interface SpareSegment {
   readonly path: string;
 }
 
-/** Prepares segments in one directory. */
+/** Creates and preallocates the next segment file of a WAL in the background. */
 export class SegmentSupply {
   readonly #disk: Disk;
   readonly #clock: Clock;

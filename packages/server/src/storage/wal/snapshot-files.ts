@@ -52,7 +52,7 @@ export class SnapshotFiles {
     }).catch(throwWithRepair);
   }
 
-  /** Like `save`, with streamed data. An error thrown by `data` propagates and leaves no file behind. */
+  /** Writes a snapshot durably from streamed data. An error thrown by `data` propagates and leaves no file behind. */
   async saveStream(metadata: raftpb.SnapshotMetadata, data: AsyncIterable<Uint8Array>): Promise<void> {
     await this.#saveAs(metadata, (file) => writeSnapshotFile(file, metadata, data)).catch(throwWithRepair);
   }

@@ -12,13 +12,13 @@ import type { Clock, Disk, DiskFile, Logger } from "../../ports/index.ts";
 import { updateCrc32c } from "./crc32c.ts";
 import { formatSegmentName, type SegmentName } from "./segment-name.ts";
 
-/** etcd ignores files that end in `.tmp` in this directory, and warns of all others. */
+/** The name of the sync mark's file. It ends in `.tmp`, because etcd warns about other unknown files in the WAL directory. */
 const fileName = "synced.tmp";
 const checkedBytes = 24;
 const markBytes = 28;
-/** The shortest time between two writes of the mark, so that a busy log does not pay for one with every sync. */
+/** Minimum interval between two writes of the mark, so that a busy WAL does not add a write to every fsync. */
 const intervalMs = 10;
-/** The pause after the file could not be created. */
+/** The delay before retrying after the mark's file could not be created. */
 const retryMs = 1000;
 
 /** A position in the log: everything before it is durable. */
@@ -48,18 +48,18 @@ export async function readSyncMark(disk: Disk, { dir, metadata }: MarkedLog): Pr
   return { segment: { name: formatSegmentName(sequence, firstIndex), sequence, firstIndex }, offset: numberAt(16) };
 }
 
-/** Removes the mark durably, if there is one; needed before a log is continued from an earlier position. */
+/** Removes the sync mark durably, if there is one. Call it before continuing a log from an earlier position. */
 export async function removeSyncMark(disk: Disk, dir: string): Promise<void> {
   if ((await disk.stat(`${dir}/${fileName}`)) === undefined) return;
   await disk.remove(`${dir}/${fileName}`);
   await disk.syncDirectory(dir);
 }
 
-/** Keeps the mark of an open log up to date. It never fails: the log works without it. */
+/** Keeps the sync mark of an open WAL up to date. I/O errors only log a warning, because the WAL works without the mark. */
 export class SyncMark {
   readonly #deps: { readonly disk: Disk; readonly clock: Clock; readonly log: Logger };
   readonly #log: MarkedLog;
-  /** Opened with the first sync, so that merely reading a log leaves its directory unchanged. */
+  /** The mark's file. It is opened at the first fsync, so that merely reading a log leaves its directory unchanged. */
   #file: DiskFile | undefined;
   #opening: Promise<void> | undefined;
   /** The latest synced position, until it is written to the file. */
@@ -72,12 +72,12 @@ export class SyncMark {
     this.#log = log;
   }
 
-  /** Notes that the log is durable up to this position; `flush` writes it. */
+  /** Records that the log is durable up to `end`. `flush` writes that position to the file. */
   advance(end: SyncedEnd): void {
     this.#unwritten = end;
   }
 
-  /** Writes the latest position, unless one was written a moment ago. */
+  /** Writes the latest position, at most once per `intervalMs`. */
   flush(): void {
     const nowMs = this.#deps.clock.nowMs();
     if (this.#unwritten === undefined || nowMs < this.#dueMs) return;

@@ -15,16 +15,16 @@ export type SyncMode = (typeof syncModes)[number];
 
 /**
  * Average fsync latency above which the thread pool is used. Measured with fsyncs of 0.2 to 0.3 ms (twice that under
- * CPU contention): direct mode makes puts 5 to 10 % faster and as much cheaper.
+ * CPU contention): direct mode makes puts 5 to 10 % faster, and lowers their CPU cost by as much.
  */
 const directAverageMsMax = 1;
-/** A direct fsync slower than this counts as a stall. */
+/** The latency above which a direct fsync counts as a stall. */
 const stallMs = 5;
 const pauseMsMin = 50;
 const pausePerStall = 10;
-/** A pool fsync at least this fast re-enables direct mode. */
+/** Maximum latency of a thread pool fsync that re-enables direct mode. */
 const poolMsPromising = 1;
-/** Larger writes always use the pool: they are slow to sync regardless of the average. */
+/** Maximum size of a write that is synced directly. Larger writes are slow to sync, so they use the thread pool. */
 const directBytesMax = 512 * 1024;
 /** Maximum number of consecutive direct fsyncs without yielding to the event loop. */
 const directRunMax = 4;
@@ -41,7 +41,7 @@ export class SyncPolicy {
     this.#mode = mode;
   }
 
-  /** Moving average of direct syncs; for tests and logs. */
+  /** The moving average of the latency of direct fsyncs, for tests and logs. */
   get averageMs(): number {
     return this.#averageMs;
   }
@@ -66,7 +66,7 @@ export class SyncPolicy {
   /** Records a thread pool fsync that ended at `nowMs`. */
   tookPool(durationMs: number, nowMs: number): void {
     if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > poolMsPromising) return;
-    // Lower the stale average, which would otherwise end the trial immediately.
+    // Lower the stale average, which would otherwise disable direct mode again at the next fsync.
     this.#averageMs = Math.min(this.#averageMs, directAverageMsMax / 2);
     this.#direct = true;
   }

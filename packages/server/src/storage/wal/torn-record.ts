@@ -9,6 +9,7 @@ const sectorBytes = 512;
 const fieldsBytesMax = 16;
 
 /**
+ * The result of inspecting an invalid record for signs of a torn write.
  * `zeros`: a sector of the record was never written. `contradiction`: the fields before the data are present but do not
  * match the frame, so the frame is corrupt. `none`: neither applies.
  */
@@ -26,7 +27,7 @@ export function tornEvidence(framed: Uint8Array, options: { fileOffset: number; 
   return missing === undefined ? "none" : "zeros";
 }
 
-/** Returns the bytes from an offset in a file to the end of its sector. */
+/** Returns the number of bytes from a file offset to the end of its sector. */
 export function bytesToSectorEnd(offset: number): number {
   return sectorBytes - (offset % sectorBytes);
 }

@@ -4,7 +4,7 @@
  */
 import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 
-/** A member that has lost part of its log may have forgotten votes, so it must not rejoin under its old id. */
+/** Repair advice for a corrupt WAL. The member may have lost its votes, so it must not rejoin under its old ID. */
 const corruptionRepair =
   "The member's write-ahead log is corrupt. To repair it, run `etcdctl member remove` and `etcdctl member add`, and start the member " +
   "with an empty data directory. For a cluster of one, run `etcdutl snapshot restore`";

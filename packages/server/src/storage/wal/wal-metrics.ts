@@ -1,17 +1,17 @@
 /** The metrics of the WAL and snapshot files, under etcd's names. */
 import type { Counter, Histogram, Metrics } from "../../ports/index.ts";
 
-/** 1 ms, doubled thirteen times: etcd's bounds for disk durations. */
+/** The histogram buckets for disk latencies in seconds, as in etcd: powers of two from 1 ms to 8.192 s. */
 const durationBuckets = Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i);
 
-/** The series of an open log. */
+/** The metrics that an open WAL updates. */
 export interface WalMetrics {
   readonly fsyncSeconds: Histogram;
   readonly writeSeconds: Histogram;
   readonly writtenBytes: Counter;
 }
 
-/** Declares the series of the log. */
+/** Declares the WAL's metrics and returns them. */
 export function declareWalMetrics(metrics: Metrics): WalMetrics {
   return {
     fsyncSeconds: metrics.histogram({
@@ -25,7 +25,7 @@ export function declareWalMetrics(metrics: Metrics): WalMetrics {
       help: "The latency distributions of write called by WAL.",
       buckets: durationBuckets,
     }),
-    // A gauge, as in etcd.
+    // Despite its `_total` suffix, this metric is a gauge, as in etcd.
     writtenBytes: metrics.gauge({
       name: "etcd_disk_wal_write_bytes_total",
       help: "Total number of bytes written in WAL.",
@@ -33,13 +33,13 @@ export function declareWalMetrics(metrics: Metrics): WalMetrics {
   };
 }
 
-/** The series of snapshot files. */
+/** The metrics for saving snapshot files. */
 export interface SnapshotFileMetrics {
   readonly fsyncSeconds: Histogram;
   readonly marshalSeconds: Histogram;
 }
 
-/** Declares the series of snapshot files. */
+/** Declares the metrics for saving snapshot files and returns them. */
 export function declareSnapshotMetrics(metrics: Metrics): SnapshotFileMetrics {
   return {
     fsyncSeconds: metrics.histogram({

@@ -12,12 +12,12 @@ import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
 /**
- * Space preallocated before the first append; small, because startup waits for it. The next segment is fully
+ * Bytes preallocated before the first append. The size is small, because startup waits for it. The next segment is fully
  * preallocated while this one fills.
  */
 export const firstRoomBytes: number = 1024 * 1024;
 
-/** A log that was read to its end. */
+/** The state of a WAL after all its records were read, as input to `makeWritable`. */
 export interface ReadLog {
   readonly dir: string;
   readonly metadata: Uint8Array;
@@ -47,7 +47,7 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   } else if (end.torn) {
     log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
   }
-  // After a failed fsync Linux keeps the pages readable but marks them clean. Only writing them again brings them to the disk.
+  // After a failed fsync Linux keeps the pages readable but marks them clean. Rewrite them, so that they reach the disk.
   if (synced !== undefined) {
     const from = synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
     await copy(file, file, { from, to: end.offset });

@@ -25,7 +25,7 @@ import { writeAt } from "./write-at.ts";
 
 /** etcd's segment size. The batch that fills a segment may exceed it. */
 const defaultSegmentSizeBytes = 64_000_000;
-/** Segments that are kept, etcd's default of `--max-wals`. */
+/** Default minimum number of segments to keep, the same as etcd's default for `--max-wals`. */
 const defaultSegmentsKept = 5;
 
 const emptyState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
@@ -46,7 +46,7 @@ export interface WalTuning {
   readonly syncMode?: SyncMode;
   /** Minimum number of segments that `release` keeps (`--max-wals`, default 5). */
   readonly segmentsKept?: number;
-  /** Opens a log that ends before its sync mark, with a warning, instead of refusing it (`--force-new-cluster`). */
+  /** Whether to open a WAL that has lost fsynced records, with a warning, instead of refusing it (`--force-new-cluster`). */
   readonly acceptsLostEnd?: boolean | undefined;
 }
 
@@ -164,7 +164,7 @@ export class Wal extends LogWriter {
 
   /**
    * Reads the WAL from a snapshot, without a lock or a repair. If another process is writing it, a concurrent append can cause
-   * a `WalCorruptionError`, and the removal of a segment `ENOENT`.
+   * a `WalCorruptionError`, and the removal of a segment can cause `ENOENT`.
    */
   static async read(
     { disk }: Pick<WalDeps, "disk">,
@@ -270,7 +270,7 @@ async function closeAll(segments: readonly Segment[]): Promise<void> {
   for (const { file } of segments) await file.close();
 }
 
-/** Makes the name of the log's directory durable. */
+/** Fsyncs the parent directory, so that the WAL directory survives a power failure. */
 async function syncParent(disk: Disk, dir: string): Promise<void> {
   try {
     await disk.syncDirectory(parentOf(dir));

@@ -30,12 +30,12 @@ const purposes = { client: "1.3.6.1.5.5.7.3.2", server: "1.3.6.1.5.5.7.3.1" } as
  */
 const understood: readonly string[] = ["551d0f", "551d11", "551d13", "551d25"];
 const basicConstraints = "551d13";
-/** Name and policy constraints, which apply even if they are not marked as critical. */
+/** DER OIDs of name and policy constraints, which apply even if they are not marked as critical. */
 const otherConstraints: readonly string[] = ["551d1e", "551d24"];
 /** Accepted signature algorithms: RSA and ECDSA with SHA-2, and Ed25519. */
 const soundSignature = /^(2a864886f70d01010[bcd]|2a8648ce3d04030[234]|2b6570)$/;
 const rsaBitsMin = 1024;
-/** Bounds the work that the other end can cause. */
+/** Maximum number of intermediate certificates considered, which bounds the work that a remote peer can cause. */
 const intermediatesMax = 5;
 
 /** A certificate that OpenSSL rejected, with the reason. */
@@ -55,7 +55,7 @@ export function hasTrustedPath(authorities: readonly X509Certificate[], refused:
   if (leaf === undefined || !doubtful.includes(refused.code) || !isSound(leaf, refused)) return false;
   if (authorities.some(({ raw }) => raw.equals(leaf.raw))) return true;
 
-  // A breadth-first search, so each certificate is reached once, with the fewest intermediates below its issuer.
+  // Search breadth-first, so that each certificate is visited once, by the shortest path from the leaf.
   const reached = new Map([[leaf, 0]]);
   for (const [certificate, pathLength] of reached) {
     const isIssuer = (issuer: X509Certificate) =>
@@ -96,7 +96,7 @@ function isPlain(certificate: X509Certificate): boolean {
   });
 }
 
-/** Returns the number of intermediates that a CA allows below itself. */
+/** Returns a CA's path length constraint: the maximum number of intermediates below it, or infinity if there is no limit. */
 function pathLengthMaxOf(authority: X509Certificate): number {
   const extension = extensionsOf(authority).find(({ content }) => idOf(content) === basicConstraints);
   const [constraints] = derElements(derElements(extension?.content).at(-1)?.content);

@@ -25,9 +25,9 @@ export interface TlsDialerOptions {
   readonly cert?: Pem;
   readonly key?: Pem;
   readonly passphrase?: string;
-  /** A file to use instead of `ca`. An empty path, as of a flag that is not set, selects the CAs of the system and of Node. */
+  /** A file to use instead of `ca`. An empty string, the value of an unset flag, selects the system's and Node's CAs. */
   readonly caFile?: string;
-  /** Files to use instead of `cert` and `key`; empty for none. */
+  /** Files to use instead of `cert` and `key`. An empty string means no file. */
   readonly certFile?: string;
   readonly keyFile?: string;
   /** Name to verify in the server's certificate, also sent as SNI. Default: the host that is dialed. */
@@ -49,7 +49,7 @@ export class TlsDialer {
   readonly #options: TlsDialerOptions;
   readonly #own: WatchedFiles<KeyPair> | undefined;
   readonly #trusted: WatchedFiles<readonly X509Certificate[]> | undefined;
-  /** Created for the first connection after a change. */
+  /** The cached TLS context. It is created on first use, and again after a certificate file changes. */
   #context: Context | undefined;
 
   /** Reads the files. Throws if one cannot be read, or if the certificate and key are unusable. */
@@ -66,13 +66,13 @@ export class TlsDialer {
     };
     if (certFile !== "") this.#own = new WatchedFiles([certFile, keyFile], readOwn);
 
-    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload, an empty file is being rewritten.
+    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload it is refused as partly written.
     const readTrusted = () =>
       this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
     if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);
   }
 
-  /** Connects as `connectVerified` does. Throws if OpenSSL refuses the client's own certificate or key. */
+  /** Opens a TLS connection and verifies the server's certificate. Throws if OpenSSL refuses the client's own certificate or key. */
   connect(options: ConnectionOptions): TLSSocket {
     const { serverName, insecureSkipVerify } = this.#options;
     const { secureContext, authorities } = this.#currentContext();
@@ -129,7 +129,7 @@ export class TlsDialer {
     return { secureContext, authorities };
   }
 
-  /** Returns undefined for Node's CA store. */
+  /** Returns the trusted CAs in PEM, or undefined to use Node's default CA store. */
   #authorities(): readonly Pem[] | undefined {
     const { ca, caFile, insecureSkipVerify } = this.#options;
     if (this.#trusted !== undefined) return this.#trusted.value.map(String);
@@ -148,7 +148,7 @@ export class TlsDialer {
   }
 }
 
-/** Returns true if the process has a cipher policy of its own, as from Node's `--tls-cipher-list`. */
+/** Returns true if the process has a non-default cipher list, for example from Node's `--tls-cipher-list`. */
 function hasOwnCipherList(): boolean {
   return DEFAULT_CIPHERS !== constants.defaultCoreCipherList;
 }

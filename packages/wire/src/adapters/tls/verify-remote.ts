@@ -18,7 +18,7 @@ interface Verification extends Verdict {
   /** Returns the trusted CAs. Called only if OpenSSL has rejected the certificate. */
   readonly authorities: () => readonly X509Certificate[];
   readonly wallMs: number;
-  /** Whether the caller needs `chain`, which may otherwise be empty. */
+  /** Whether the result must include the certificate chain. If not, `Verified.chain` may be empty. */
   readonly needsChain?: boolean;
 }
 
@@ -67,8 +67,8 @@ export function hasAlternativeName(certificate: PeerCertificate, host: string): 
 }
 
 /**
- * Connects over TLS, and calls `refuse` in place of Node's own checks. If that returns or throws an error, the socket is destroyed with
- * it, and no application data is sent. `secureConnect` is emitted either way.
+ * Connects over TLS, and calls `refuse` in place of Node's own checks. If `refuse` returns or throws an error, the socket is destroyed
+ * with that error, and no application data is sent. `secureConnect` is emitted either way.
  */
 export function connectVerified(
   options: ConnectionOptions,

@@ -58,7 +58,7 @@ export class MemoryDisk {
   }
 }
 
-/** Passes `visit` copies that are overwritten afterwards, which exposes a caller that keeps a borrowed buffer. */
+/** Wraps `visit` so that its key and value are overwritten when it returns. This exposes a caller that keeps a borrowed buffer. */
 function lending(visit: VisitEntry): VisitEntry {
   return (key, value) => {
     const lent = { key: key.slice(), value: value.slice() };
@@ -185,7 +185,7 @@ export class MemoryBackend implements Backend {
   }
 
   #assertOpen(): void {
-    // The pending promises of a simulated process outlive its crash. That is no bug of the member.
+    // The pending promises of a simulated process outlive its crash. That is not a bug, so throw instead of asserting.
     if (this.#hasCrashed) throw new Error("the process was lost");
     assert(!this.#closed, "the backend is closed");
   }

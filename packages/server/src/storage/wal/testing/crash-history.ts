@@ -22,7 +22,7 @@ const dir = "member/wal";
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const metadata = Uint8Array.of(8, 1, 16, 2);
 
-/** Settings of one history of crashes. */
+/** The options of one run of the randomized crash test. */
 export interface HistoryOptions {
   readonly seed: number;
   /** Number of power failures to inject. */
@@ -35,7 +35,7 @@ export class HistoryViolation extends Error {
   override readonly name = "HistoryViolation";
 }
 
-/** Runs one history. Throws `HistoryViolation` with the seed, or the error that the WAL threw. */
+/** Runs the crash test for one seed. Throws `HistoryViolation` with the seed, or the error that the WAL threw. */
 export async function liveHistory(options: HistoryOptions): Promise<void> {
   const history = new History(options);
   await history.begin();
@@ -83,7 +83,7 @@ class History {
     this.#disk = this.#disk.cutPower();
   }
 
-  /** Opens the WAL, which checks it against the model, and closes it. */
+  /** Opens the WAL, checks its content against the model, and closes it. */
   async restart(): Promise<void> {
     const wal = await this.#open();
     if (wal === undefined) throw this.#violation("the log does not open");

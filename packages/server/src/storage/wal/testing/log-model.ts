@@ -10,11 +10,11 @@ export type ModelRecord =
   | { readonly kind: "state"; readonly state: raftpb.HardState }
   | { readonly kind: "snapshot"; readonly snapshot: walpb.Snapshot };
 
-/** The content of a log: raft's hard state and entries, the first one of index 1. */
+/** The content of a log: Raft's hard state, and the entries starting at index 1. */
 export interface LogContents {
   hardState: raftpb.HardState;
   entries: raftpb.Entry[];
-  /** A leader's snapshot that is recorded but not committed yet: it counts once the commit index reaches it. */
+  /** A leader's snapshot that is recorded but not yet committed. It replaces the entries once the commit index reaches it. */
   pending?: walpb.Snapshot | undefined;
 }
 

@@ -11,12 +11,12 @@ import {
 import type { WalBatch } from "../log-writer.ts";
 import { type OpenedWal, Wal, type WalDeps, type WalTuning } from "../wal.ts";
 
-/** The directory of the log. */
+/** The directory of the test WAL on the fake disk. */
 export const walDir = "member/wal";
 /** Arbitrary WAL metadata for tests to compare. */
 export const walMetadata: Uint8Array = Uint8Array.of(8, 1, 16, 2);
 
-/** The fakes a log runs on. */
+/** The fake disk, clock and metrics that a test WAL uses. */
 export interface WalFakes extends WalDeps {
   readonly disk: FakeDisk;
   readonly clock: FakeClock;
@@ -40,7 +40,7 @@ export function entryOf(index: number, term = 1, sizeBytes = 0): raftpb.Entry {
   return { type: 0, term, index, data };
 }
 
-/** Makes a log in `walDir`. */
+/** Creates a new WAL in `walDir`. */
 export function createWal(fakes: WalDeps, tuning: WalTuning = {}): Promise<Wal> {
   return Wal.create(fakes, { dir: walDir, metadata: walMetadata, ...tuning });
 }
