@@ -1,12 +1,12 @@
 /**
- * Tests the statements without a command in "Cluster Config" and "Remove Machines" of the 0.4 documentation: standby,
- * replacement and return of machines. Also starts its clusters with `-discovery` and with TLS.
+ * Tests the behaviour that "Cluster Config" and "Remove Machines" in the 0.4 documentation describe only in prose: standby,
+ * replacement and return of machines. Also starts a cluster with `-discovery`, and one with TLS.
  */
 import { type Chapter, given, type Json, type Run, type Start, type Step } from "./step.ts";
 
 /** The flags that make the program emulate release 0.4. */
 export const as04: readonly string[] = ["--compat", "0.4"];
-/** The configuration that the document sets. */
+/** The cluster configuration that the 0.4 documentation writes to `/v2/admin/config`. */
 export const config = { activeSize: 3, removeDelay: 1800, syncInterval: 5 };
 
 function peer(i: 1 | 2 | 3 | 4): Start {

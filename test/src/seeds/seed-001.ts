@@ -1,6 +1,6 @@
 /**
  * The chapters of "etcd API" in the etcd 0.4 documentation. The lock and leader modules are those of 0.3, because 0.4.9
- * removed them. Numbers from other runs, and responses that no release returns as printed, are handled as in
+ * removed them. Example indexes taken from unrelated runs, and responses that no release returns as printed, are handled as in
  * `seed-000.ts`. Where a module's chapter describes an error without a command, a command is added.
  */
 import { as04, cluster, config, machineChapters } from "./seed-001-machines.ts";

@@ -12,9 +12,9 @@ export interface Answer {
   readonly status?: number;
   /** Headers of the last response. */
   readonly headers?: Readonly<Record<string, string | RegExp>>;
-  /** The whole body: see `compareJson` for what may differ from the document. */
+  /** The expected JSON body. See `compareJson` for the differences that are tolerated. */
   readonly json?: Json;
-  /** A body with the same fields of the same types; the values are an example. */
+  /** An example JSON body. The actual body must have the same fields and types, but may have other values. */
   readonly shape?: Json;
   /** The whole body as text, ignoring trailing whitespace, or a pattern that it must match. */
   readonly text?: string | RegExp;
@@ -27,9 +27,9 @@ export interface Answer {
 /** Runs a command and waits for it to exit. */
 export interface Run extends Answer {
   readonly run: string;
-  /** Sent to a member of this role instead of the one that the command names. */
+  /** The role of the member that receives the request, in place of the member that the command names. */
   readonly at?: "leader" | "follower";
-  /** Repeats the command for up to this long until it gives the expected response, for state that changes asynchronously. */
+  /** Maximum time for which the command is retried until it gives the expected response, for state that changes asynchronously. */
   readonly withinMs?: number;
   /** Why the expected response differs from the one in the document. */
   readonly remark?: string;
@@ -51,7 +51,7 @@ export interface Returns extends Answer {
 export interface Start {
   readonly start: string;
   readonly as: string;
-  /** The server responds only once the next one has started, so continue without waiting. */
+  /** Whether to continue without waiting, because this server responds only after the next server has started. */
   readonly needsNext?: boolean;
   /** The client URL: scheme, host and port. */
   readonly url: string;
@@ -84,16 +84,16 @@ export type Step = Run | Watch | Returns | Start | Kill | Given | Index;
 /** Steps that share a folder and its servers; every chapter begins in an empty folder. */
 export interface Chapter {
   readonly title: string;
-  /** Flags that select the release, which the document's own program did not need. */
+  /** Extra server flags that select the etcd release to emulate. The document's commands do not contain them. */
   readonly flags?: readonly string[];
   /** An offset for every index in the document, because releases differ in how much they write before the first request. */
   readonly shift?: number;
-  /** Puts the certificates of the document's `fixtures/ca` in place. */
+  /** Whether the chapter needs the certificates that the document's commands expect in `fixtures/ca`. */
   readonly hasCertificates?: boolean;
   readonly steps: readonly Step[];
 }
 
-/** A document with its name. */
+/** The commands of one etcd document, grouped into chapters. */
 export interface Seed {
   readonly name: string;
   readonly chapters: readonly Chapter[];

@@ -20,11 +20,11 @@ export interface Ended {
   readonly headers: ReadonlyMap<string, string>;
 }
 
-/** A server that was started. */
+/** A handle to a server process that `Terminal.start` started. */
 export interface Server {
   readonly url: string;
   readonly alive: boolean;
-  /** Returns the tail of its log. */
+  /** Returns the tail of the server's log. */
   readonly output: () => string;
   readonly kill: (signal: NodeJS.Signals) => Promise<void>;
 }

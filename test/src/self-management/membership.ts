@@ -25,7 +25,7 @@ const convergenceMs = 180_000;
 
 /** The settings of a scenario's cluster. */
 export interface ManagedOptions {
-  /** The number of members that bootstrap it. */
+  /** The number of members that bootstrap the cluster. */
   readonly initialCount: number;
   /** Whether peers start without TLS, and so need a join token. */
   readonly startsPlain?: boolean;
@@ -37,7 +37,7 @@ export interface ManagedOptions {
 export interface Fixture {
   readonly cluster: ProcessCluster;
   readonly workload: Workload;
-  /** Holds the certificate `peer`, the secrets and the audit logs. */
+  /** The directory that holds the peer certificate, the secrets and the audit logs. */
   readonly dir: string;
 }
 
@@ -67,17 +67,17 @@ export async function bootstrap(options: ManagedOptions, { dir, defer }: Resourc
   return { cluster, workload, dir };
 }
 
-/** Starts new members together, and waits until they vote. */
+/** Starts new members together, and waits until they are voting members. */
 export async function grow({ cluster, workload }: Fixture, names: readonly string[]): Promise<void> {
   for (const name of names) await cluster.spawn(await cluster.plan(name));
   await expectVoters(cluster);
   workload.follow(cluster.members);
 }
 
-/** Kills a member, deletes its data, starts it again and waits until it votes. */
+/** Kills a member, deletes its data, starts it again and waits until it is a voting member. */
 export async function restartEmpty({ cluster, workload }: Fixture, member: ClusterMember): Promise<void> {
   await member.process!.kill();
-  // As in etcd, a learner passes /health and refuses requests. A load balancer that probes /readyz leaves it out too.
+  // The member rejoins as a learner, which passes /health but refuses requests. Avoid it, as a load balancer that probes /readyz would.
   workload.follow(cluster.members.filter((other) => other !== member));
   rmSync(member.dataDir, { recursive: true });
 

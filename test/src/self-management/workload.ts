@@ -1,4 +1,4 @@
-/** The clients that use a cluster while its membership changes: a write load and a bystander. */
+/** The clients that use a cluster while its membership changes: a `WriteLoad` and a `Bystander`. */
 import assert from "node:assert/strict";
 import { readChanges, WriteLoad } from "../backup/index.ts";
 import {
@@ -9,7 +9,7 @@ import {
   SeededRandom,
 } from "../harness/index.ts";
 
-/** Runs from `start` until `check` or `stop`. */
+/** Runs a `WriteLoad` and a `Bystander` against the cluster, from `start` until `check` or `stop`. */
 export class Workload {
   readonly #cluster: ProcessCluster;
   readonly #load: WriteLoad;
@@ -27,7 +27,7 @@ export class Workload {
     return new Workload(cluster, await Bystander.start({ endpoints, token, ttlSeconds: 5, expectsFaults: true }));
   }
 
-  /** Sends the bystander to these members. The write load always uses all current members. */
+  /** Sets the members that the bystander connects to. The write load always uses all current members. */
   follow(members: readonly ClusterMember[]): void {
     this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }

@@ -6,7 +6,7 @@
 /** Flags with their values, which are set together. */
 export type Setting = Readonly<Record<string, string>>;
 
-/** Returns one setting for each of the space-separated flags with each of the values. */
+/** Returns one setting for each combination of a flag in the space-separated `flags` and a value. Each also includes `others`. */
 function each(flags: string, values: readonly string[], others: Setting = {}): Setting[] {
   return flags.split(" ").flatMap((flag) => values.map((value) => ({ ...others, [flag]: value })));
 }
@@ -19,7 +19,7 @@ const peerKeyPair = { "peer-cert-file": "../member.pem", "peer-key-file": "../me
 const client = "http://127.0.0.1:$CLIENT";
 const member = "127.0.0.1:$MEMBER";
 
-/** The odd settings of a member. */
+/** Unusual flag values to try on a member. */
 export const serverSettings: readonly Setting[] = [
   ...each("name", ["two words", "007", "é", "a.b_c"]),
   ...each("data-dir wal-dir", ["", "./a//b/", "c d"]),
@@ -78,7 +78,7 @@ const endpoints = [
   `http://${member}/v3`,
 ];
 
-/** The odd settings of `etcd gateway`. */
+/** Unusual flag values to try on `etcd gateway`. */
 export const gatewaySettings: readonly Setting[] = [
   ...each("endpoints", [...endpoints, `tcp://${member}`, `//${member}`, `http://user@${member}?a`]),
   ...each("listen-addr", ["localhost:$CLIENT", "[127.0.0.1]:$CLIENT"]),
@@ -87,7 +87,7 @@ export const gatewaySettings: readonly Setting[] = [
   ...each("trusted-ca-file discovery-srv-name", ["", "unused"]),
 ];
 
-/** The odd settings of `etcd grpc-proxy`. */
+/** Unusual flag values to try on `etcd grpc-proxy`. */
 export const proxySettings: readonly Setting[] = [
   ...each("endpoints", [...endpoints, ":$MEMBER", "http://:$MEMBER", `${member},`, `${member},unix:absent.sock`]),
   ...each("listen-addr", ["localhost:$CLIENT", "[127.0.0.1]:$CLIENT"]),

@@ -1,6 +1,6 @@
 /**
- * Starts Go etcd 3.7 (`--go BINARY`) with `--count` generated configurations, from `--seed` on. Whenever it becomes healthy, this server
- * must too, or give a reason that docs/migration.md lists.
+ * Starts Go etcd 3.7 (`--go BINARY`) with `--count` generated configurations, from `--seed` on. Whenever it becomes healthy, etcd-ts
+ * must become healthy with the same configuration, or fail with an error that docs/migration.md lists.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -14,7 +14,7 @@ const startTimeoutMs = 40_000;
 const attemptsMax = 20;
 const pollMs = 150;
 
-/** The folder with the certificates, and the member behind proxies and gateways. */
+/** The folder with the certificates, and the port of the member that proxies and gateways forward to. */
 interface Surroundings {
   readonly dir: string;
   readonly memberPort: number;
@@ -45,7 +45,7 @@ async function openSurroundings({ dir, defer }: Resources): Promise<Surroundings
   return { dir, memberPort: member.ports[0] };
 }
 
-/** Draws configurations until Go etcd starts with one, so that every seed tests this server. */
+/** Draws configurations until Go etcd starts with one, so that every seed also tests etcd-ts. */
 async function checkSeed(seed: number, surroundings: Surroundings & { go: string }): Promise<string> {
   const ports = await freePorts(3);
 
@@ -56,7 +56,7 @@ async function checkSeed(seed: number, surroundings: Surroundings & { go: string
   assert.fail(`Go etcd started with none of ${attemptsMax} configurations`);
 }
 
-/** Returns undefined if Go etcd does not start, and throws on a difference that is not listed. */
+/** Starts Go etcd, then etcd-ts, and describes the outcome. Returns undefined if Go etcd fails; throws on an undocumented difference. */
 async function compare(
   template: Configuration,
   { go, dir, memberPort, ports }: Surroundings & { go: string; ports: readonly number[] },
@@ -75,7 +75,7 @@ async function compare(
   return `listed difference: ${listed}`;
 }
 
-/** Returns the texts in italics in the manual's table of differences. */
+/** Returns the documented error messages: the texts in italics in the table of differences in docs/migration.md. */
 function listedErrors(): string[] {
   const manual = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
   const section = manual.split(/^#+ /m).find((text) => text.startsWith("Settings that Go etcd accepts")) ?? "";

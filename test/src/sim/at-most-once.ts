@@ -3,10 +3,10 @@ import { EntryType } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import type { Complain } from "./bugs.ts";
 
-/** Maps every byte to a character of its own. */
+/** Decodes each byte value to a distinct character, so that entry data can serve as a `Map` key. */
 const decoder = new TextDecoder("latin1");
 
-/** Complains if the member applies two entries with the same data, which includes the request ID. */
+/** Reports a violation if the member applies two entries with the same data, which includes the request ID. */
 export function checkAtMostOnce({ events }: Pick<Member, "events">, complain: Complain): void {
   const indexes = new Map<string, number>();
 

@@ -1,6 +1,6 @@
 /**
  * Generates the steps that change users and roles from a separate random stream, so that a schedule's other steps stay
- * the same. Most schedules have none.
+ * the same. Two in three schedules have no authentication steps.
  */
 import { SeededRandom } from "@etcd-ts/server/testing";
 
@@ -16,7 +16,7 @@ const changes = [
   "roleGrantPermission",
   "roleRevokePermission",
 ] as const;
-/** A change of one user or role. */
+/** The name of an Auth RPC that changes one user or role. */
 export type AuthChange = (typeof changes)[number];
 
 /** A change to users or roles, the enabling of authentication, or a request by a user without permissions. */

@@ -20,7 +20,7 @@ const repeatable: ReadonlySet<AuthChange> = new Set<AuthChange>(["userGrantRole"
 export class AuthSimulation {
   readonly #hosts: readonly SimulatedHost[];
   readonly #complain: (text: string) => void;
-  /** The numbers of changes that were certainly applied, and that may have been. */
+  /** The number of auth changes that were certainly applied. `#possible` also counts those that may have been applied. */
   #made = 0;
   #possible = 0;
   #isEnabled = false;
@@ -87,7 +87,7 @@ export class AuthSimulation {
     }
   }
 
-  /** Once a client has seen that authentication is enabled, every member must deny an unknown user. */
+  /** Sends a Put or Range as an unknown user, and reports a violation if it succeeds. Does nothing until AuthEnable has succeeded. */
   #intrude(life: Life, writes: boolean): void {
     if (!this.#isEnabled) return;
     const done = ({ ok }: Answer<unknown>) => {

@@ -27,14 +27,14 @@ export interface BackupVerdict {
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
   readonly objectNames: readonly string[];
-  /** Revisions that were restored and compared, and those that were in a gap or pruned. */
+  /** The number of revisions that were restored and compared. `unrestorable` counts those that were in a gap or pruned. */
   readonly restored: number;
   readonly unrestorable: number;
 }
 
 type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
 
-/** Every second restore may drop old revisions once there are more than this, as a restore with a revision bump does. */
+/** The history limit that every second restore uses. Beyond it, old revisions may be dropped, as in a restore with a revision bump. */
 const droppedHistoryMax = 4;
 const revisionsChecked = 8;
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
@@ -51,7 +51,7 @@ export function simulateBackup(seed: number, seconds: number): Promise<BackupVer
   return runPlanWithBackup(createPlan({ seed, seconds }));
 }
 
-/** Runs and checks a schedule, which must last longer than an outage. */
+/** Runs and checks a schedule with continuous backup on. The schedule must last longer than 3 s, the longest archive outage. */
 export async function runPlanWithBackup(plan: Plan, defect?: ProcessMutation): Promise<BackupVerdict> {
   const random = new SeededRandom(plan.seed);
   const archive = new MemoryArchive();
@@ -103,7 +103,7 @@ const prunes = ({ seed }: Plan) => seed % 3 === 0;
 interface BackupParts {
   readonly archive: MemoryArchive;
   readonly random: SeededRandom;
-  /** Receives each member that starts. */
+  /** The list to which each member is appended when it starts. */
   readonly members: Member[];
   readonly defect: ProcessMutation | undefined;
 }
@@ -114,7 +114,7 @@ function withBackup(plan: Plan, { archive, random, members, defect }: BackupPart
   const outages = [0, 1]
     .map(() => random.below(plan.durationMs - 3_000))
     .map((fromMs) => [fromMs, fromMs + random.below(3_000)] as const);
-  // One member of a larger cluster runs without backup, as Go's etcd would.
+  // One member of a larger cluster runs without backup, as a Go etcd member would.
   const hasPlainMember = seed % 2 === 0 && plan.bootstrapMembers >= 3 && plan.forcedStart === undefined;
   let plainStore: MemoryDisk | undefined;
 

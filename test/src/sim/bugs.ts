@@ -10,9 +10,9 @@ import { forwarding } from "./forwarding.ts";
 /** Records a violation, which fails the run. */
 export type Complain = (text: string) => void;
 
-/** Matches names, because logs hold errors as text, and several packages have an `AssertionError`. */
+/** The error classes that indicate a bug. Matched by name, because logs hold errors as text and `AssertionError` has several classes. */
 const bugName = /\b(Assertion|RaftInvariant|Type|Range|Reference|Syntax)Error\b/;
-/** V8's usual messages for such errors, because many log lines hold only the message. */
+/** V8's usual messages for a TypeError, RangeError or ReferenceError. Many log lines hold only the message, without the class name. */
 const bugMessage =
   /Cannot (read|set|destructure|mix|convert|access) |is not (a function|iterable|defined)|Maximum call stack|outside the bounds/;
 const causesMax = 32;
@@ -69,8 +69,8 @@ export function logHandlerErrors(network: PeerNetwork, log: Logger): PeerNetwork
 }
 
 /**
- * Complains about every failed assertion of the server and of Raft as it happens, so that no `catch` can hide it. A thread runs one
- * world at a time, so each call replaces the previous one.
+ * Reports every failed assertion of the server and of Raft as it happens, so that no `catch` can hide it. A thread runs one
+ * simulation at a time, so each call replaces the `complain` callback of the previous call.
  */
 export function reportAssertions(complain: Complain): void {
   class ReportedError extends Error {
@@ -80,7 +80,7 @@ export function reportAssertions(complain: Complain): void {
     }
   }
 
-  // This redirects the `super` call of their constructors, so production code needs no hook.
+  // Make the constructors of both error classes call `ReportedError` as their `super`, so that production code needs no hook.
   Object.setPrototypeOf(AssertionError, ReportedError);
   Object.setPrototypeOf(RaftInvariantError, ReportedError);
 }

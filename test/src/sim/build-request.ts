@@ -16,7 +16,7 @@ export function leaseId(number: number): bigint {
   return number === 0 ? 0n : BigInt(1000 + number);
 }
 
-/** The bytes of a text; keys and values of simulations are ASCII. */
+/** Encodes a string with one byte per character. Keys and values in simulations are ASCII. */
 export function bytesOf(text: string): Uint8Array {
   if (text === "") return emptyBytes;
   const bytes = new Uint8Array(text.length);
@@ -24,7 +24,7 @@ export function bytesOf(text: string): Uint8Array {
   return bytes;
 }
 
-/** Returns the text whose characters are these bytes. */
+/** Decodes bytes to a string with one character per byte. */
 export function textOf(bytes: Uint8Array): string {
   let text = "";
   for (const byte of bytes) text += String.fromCharCode(byte);

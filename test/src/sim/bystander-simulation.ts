@@ -1,11 +1,11 @@
 /**
- * Bystanders (`bystander.ts`) under one disturbance after another: large deletes and revocations, pauses, slow and hung disks, restarts,
- * leadership transfers and maintenance. In addition to their checks, health probes must pass unless an election is due, and a write
+ * Runs well-behaved clients (`bystander.ts`) through disturbances: large deletes and revocations, pauses, slow and hung disks, restarts,
+ * leadership transfers and maintenance. Beyond the clients' own checks, health probes must pass unless an election is due, and a write
  * may fail only if its own member is disturbed or may be cut off.
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or
- * the witness may also fail. Each of those schedules has a partition, so that 3,072 consecutive seeds cut every set of links.
+ * the witness may also fail. Every witness schedule has a partition, and 3,072 consecutive seeds cut every set of links.
  */
 
 import {
@@ -44,7 +44,7 @@ const putsPerTxn = 100;
 const probeMsMax = 1_000;
 /** The timeout of the real peer transport. */
 const peerTimeoutMs = 5_000;
-/** The reads that each member gets during a leadership transfer, one per millisecond. */
+/** The number of reads that each member receives during a leadership transfer, one per millisecond. */
 const transferReadCount = 30;
 /** The time for which a leader with half of the members waits for the witness. */
 const witnessWaitMs = 2_000;
@@ -67,7 +67,7 @@ const disturbances = [
 const witnessDisturbances = ["halfLoss", "halfLoss", "witnessLoss"] as const;
 type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number] | "partition";
 
-/** One run. By default the seed chooses eight disturbances, or with a witness two and a partition. */
+/** The parameters of one run. By default the seed chooses eight disturbances; with a witness it chooses two, and adds a partition. */
 export interface BystanderPlan {
   readonly seed: number;
   readonly disturbances?: readonly Disturbance[];
@@ -75,7 +75,7 @@ export interface BystanderPlan {
   readonly witness?: boolean;
 }
 
-/** Runs a plan up to its first violation, and returns that. Adds the failures that were tolerated to `excuses`. */
+/** Runs a plan and returns its first violation, or undefined if it passes. Adds the failures that were tolerated to `excuses`. */
 export function simulateBystanders(plan: BystanderPlan, excuses?: Excuses): Promise<string | undefined> {
   return new BystanderSimulation(plan).run(excuses);
 }
@@ -105,11 +105,11 @@ class BystanderSimulation {
   readonly #hosts: SimulatedHost[];
   readonly #witness: WitnessSimulation | undefined;
   readonly #bystanders: Bystander[] = [];
-  /** Until when each host's fsyncs hang. */
+  /** The time until which fsync calls hang, by host index. */
   readonly #hungUntilMs: number[] = [];
   /** The hosts whose probes must pass now. */
   #healthy: readonly SimulatedHost[] = [];
-  /** Writes that a host accepts until this time may fail. */
+  /** For each host, the time until which the writes that are sent to it are allowed to fail. */
   readonly #disturbedUntilMs = new Map<SimulatedHost, number>();
   #phase = "the start";
   #complaint: string | undefined;
@@ -198,10 +198,10 @@ class BystanderSimulation {
     }
     if (name === "moveLeader") return this.#moveLeader(leader);
     const forMs = name === "hungDisk" ? 9_000 : name === "restart" ? random.below(3_000) : 5_000 + random.below(1_500);
-    // One of two members waits an election timeout for the other before it uses the witness.
+    // Probes may fail if the leader is disturbed, or with two members: the survivor waits an election timeout before it uses the witness.
     this.#healthy = victim === leader || this.#hosts.length === 2 ? [] : this.#hosts.filter((host) => host !== victim);
     if (this.#hosts.length === 1) {
-      // With a hung disk no member serves a renewal or a watch, and clients' timeouts would expire.
+      // Skip the hung disk for a single member: no other member could serve renewals and watches, so the clients would time out.
       if (name === "hungDisk") return;
       for (const bystander of this.#bystanders) bystander.excuse(forMs);
     }
@@ -212,7 +212,7 @@ class BystanderSimulation {
     await this.#pass(forMs);
   }
 
-  /** Cuts the power of a host, and of the next one if there are four, for longer than a bystander's TTL. */
+  /** Cuts the power of half of the hosts, starting with `victim`, for longer than the TTL of a bystander's lease. */
   async #loseHalf(victim: SimulatedHost): Promise<void> {
     const hosts = this.#hosts;
     const forMs = 2 * bystanderTtl * 1000;
@@ -243,7 +243,7 @@ class BystanderSimulation {
     await this.#pass(forMs);
   }
 
-  /** Every member is probed and gets a write as the transfer begins, and reads throughout. None of that may fail. */
+  /** Transfers leadership while every member receives a health probe, a write and a series of reads. All of them must succeed. */
   async #moveLeader(leader: SimulatedHost): Promise<void> {
     const targetId = this.#pick(this.#hosts).life?.member?.memberId ?? 0n;
     let pending = 0;
@@ -259,7 +259,7 @@ class BystanderSimulation {
     if (pending > 0) this.#complain(`${pending} requests during a leadership transfer did not succeed`);
   }
 
-  /** Writes keys, watched or not, and removes them in one entry that takes longer than a bystander's TTL. */
+  /** Writes many keys under a watched or unwatched prefix, and deletes them in one entry that takes longer than a lease's TTL to apply. */
   async #deleteMany(how: "delete" | "revoke"): Promise<void> {
     const prefix = this.#pick(["w/big", "x/big"]);
     const txnCount = Math.ceil((bystanderTtl * 1000) / deleteMs / putsPerTxn) + 1;
@@ -315,7 +315,7 @@ class BystanderSimulation {
     return condition();
   }
 
-  /** Lets time pass, in which the bystanders run, another client writes, and members are probed. */
+  /** Advances the clock by `ms`, while the bystanders run, another client writes, and members are probed. */
   async #pass(ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms && this.#complaint === undefined; passedMs += tickMs) {
       for (const bystander of this.#bystanders) bystander.tick();

@@ -16,17 +16,17 @@ export const bystanderTtl = 5;
 export const watchedRange = { key: bytesOf("w/"), rangeEnd: bytesOf("w0") };
 
 const renewalMs = 1_000;
-/** A member ends a renewal that it cannot complete after this time. */
+/** The server's request timeout, after which a member fails a lease renewal that it cannot complete. */
 const requestTimeoutMs = 7_000;
 const pingTimeoutMs = 1_000;
-/** An acknowledged event must arrive within this time, which includes the detection of a hung disk. */
+/** Maximum time from the acknowledgement of a write to the arrival of its watch event. It includes the time to detect a hung disk. */
 const eventMsMax = 7_000;
 
 /** The cluster that a bystander uses, and its lease, which holds its lock. */
 export interface BystanderParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];
-  /** The host that it connects to first. */
+  /** The index of the host that the bystander connects to first. */
   readonly home: number;
   readonly lease: bigint;
   complain(text: string): void;
@@ -40,17 +40,17 @@ interface Connection<Request> {
   isEnded: boolean;
 }
 
-/** Reports a violation if it loses its lease or lock, misses an event, or is rejected. Call `tick` every 100 ms. */
+/** A client that reports a violation if it loses its lease or lock, misses an event, or is rejected. Call `tick` every 100 ms. */
 export class Bystander {
   readonly #parts: BystanderParts;
   #renewing: Connection<{ id: bigint }> | undefined;
   #watching: Connection<WatchRequest> | undefined;
   #sentMs = Number.NEGATIVE_INFINITY;
   #renewedMs: number;
-  /** The end of the latest time without a quorum. */
+  /** The time at which the latest period without a quorum ends. */
   #excusedUntilMs = Number.NEGATIVE_INFINITY;
   #isOverdue = false;
-  /** The end of the latest partition. */
+  /** The time at which the latest partition ends. */
   #healedMs = Number.NEGATIVE_INFINITY;
   #nextRevision = 1;
   /** The number of events received, by revision. */
@@ -62,7 +62,7 @@ export class Bystander {
     this.#renewedMs = this.#nowMs;
   }
 
-  /** The first revision that it has not seen. */
+  /** The first revision that the bystander's watcher has not yet received. */
   get nextRevision(): number {
     return this.#nextRevision;
   }
@@ -72,7 +72,7 @@ export class Bystander {
     this.#expected.push({ revision, count, dueMs: this.#nowMs + eventMsMax });
   }
 
-  /** Excuses late renewals for a time without a quorum. The lease must survive it nevertheless. */
+  /** Tolerates late renewals because the cluster has no quorum for the next `forMs`. The lease must still not expire. */
   excuse(forMs: number): void {
     this.#excusedUntilMs = this.#nowMs + forMs;
   }
@@ -153,7 +153,7 @@ export class Bystander {
     return this.#parts.hosts.length === 1 || this.#nowMs - connection.respondedMs < pingTimeoutMs;
   }
 
-  /** Closes a connection, and returns one to the next member that listens. */
+  /** Closes a connection, and returns a new connection to the next member that is serving. */
   #reconnect<Request>(old: Connection<Request> | undefined): Connection<Request> | undefined {
     const { hosts, home } = this.#parts;
     if (old !== undefined && !old.isEnded) {

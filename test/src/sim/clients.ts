@@ -10,7 +10,7 @@ import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { CallSpec } from "./step.ts";
 import type { World } from "./world.ts";
 
-/** The host that a request is sent to, and its step. */
+/** The host that a request is sent to, its index, and the number of the schedule step that sends the request. */
 export interface Target {
   readonly host: SimulatedHost;
   readonly index: number;
@@ -31,7 +31,7 @@ export class Clients {
     this.#history = history;
   }
 
-  /** Discards everything after a revision, which a forced start has lost. */
+  /** Lowers `latest` and `observed` to `revision`, after a start with `--force-new-cluster` has lost the later revisions. */
   forget(revision: number): void {
     this.latest = Math.min(this.latest, revision);
     this.observed = Math.min(this.observed, revision);

@@ -21,7 +21,7 @@ import { drawWitness, witnessHosts } from "./witness-plan.ts";
 
 const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
-/** Mean times between requests. Some schedules are busy, and in others requests rarely overlap. */
+/** The mean times between requests, of which each schedule picks one. Some schedules are busy, and in others requests rarely overlap. */
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 
@@ -31,9 +31,9 @@ export interface PlanOptions {
   readonly seconds: number;
   /** The number of hosts. If 0 or omitted, it is chosen at random from 1 to 7. */
   readonly hosts?: number;
-  /** Whether the log is a journal in a database, and not Raft. */
+  /** Whether the log is replicated through a journal in a database instead of Raft. */
   readonly journal?: boolean;
-  /** Whether the cluster has a witness, and by default two or four hosts. */
+  /** Whether the cluster has a witness. If so, `hosts` defaults to two or four. */
   readonly witness?: boolean;
 }
 
@@ -61,7 +61,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
     const atMs = draw.below(durationMs);
     const host = draw.below(hosts);
     add(atMs, fault, host);
-    // While syncs are slow, there is much unsynced data for a power cut to lose.
+    // Add a power cut while the disk is slow, because that is when the most unsynced data can be lost.
     if (fault.kind === "slowDisk")
       add(atMs + draw.below(Math.min(fault.forMs, durationMs - atMs)), draw.powerCut(), host);
   }
@@ -76,7 +76,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const isLean = witness && seed % 8 !== 0;
   if (!isLean) for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
   const ending = drawEnding(new Draw(new SeededRandom(seed * 5 + 7_000_000)), hosts);
-  // A forced start may lose acknowledged users and roles.
+  // Skip authentication if the schedule ends with `--force-new-cluster`, which may lose acknowledged users and roles.
   const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);
@@ -87,7 +87,7 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined } : plan;
 }
 
-/** Chooses the election options, and whether the schedule ends with a forced start. */
+/** Chooses the election options, and whether the schedule ends with a `--force-new-cluster` restart. */
 function drawEnding(draw: Draw, hosts: number): Pick<Plan, "tickAdvance" | "forcedStart" | "preVote"> {
   const tickAdvance = draw.oneIn(2);
   const forcedStart: ForcedStartPlan = {
@@ -189,7 +189,7 @@ class Draw {
     return { kind: "place", stays, asLearner: this.oneIn(2) };
   }
 
-  /** Returns the links between two sides, in one or both directions. Sometimes one host can reach both sides. */
+  /** Returns the links to cut for a random two-sided partition, in one or both directions. Sometimes one host still reaches both sides. */
   #links(hosts: number): [number, number][] {
     const side = Array.from({ length: hosts }, () => this.below(2));
     const bridge = this.oneIn(3) ? this.below(hosts) : -1;

@@ -1,6 +1,6 @@
 /**
- * The drives of one simulated host: the disk of the log and of snapshots, and the backend. Both outlive the processes that use them; a
- * power cut loses what was not synced, in any subset. They can be slow, full, damaged or new.
+ * The drives of one simulated host: the disk for the WAL and snapshots, and the backend. Both outlive the processes that use them; a
+ * power cut loses a random subset of the unsynced writes. The drives can be slowed down, filled up, corrupted or replaced.
  */
 import type { Backend, Clock } from "@etcd-ts/server";
 import {
@@ -24,7 +24,7 @@ const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 /** The drives of one host. */
 export class Drives {
   readonly #random: SeededRandom;
-  /** Half of the hosts have a disk so slow that the WAL soon moves its fsyncs to the thread pool and leaves them there. */
+  /** Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread pool for good. */
   readonly #syncMsMin: number;
   #disk: FakeDisk;
   #store = new MemoryDisk();
@@ -47,7 +47,7 @@ export class Drives {
     return this.#store;
   }
 
-  /** Gives the disk to a new process. */
+  /** Attaches the disk to a new process, and returns that process's view of the disk. */
   attach(user: DriveUser): FakeDisk {
     this.#disk = this.#disk.killProcess({
       random: this.#random,
@@ -86,7 +86,7 @@ export class Drives {
     this.#store = new MemoryDisk();
   }
 
-  /** Flips a bit somewhere in what was written to the log or to a snapshot. */
+  /** Flips a random bit in the written part of a WAL or snapshot file. */
   async damage(): Promise<void> {
     const disk = this.#disk;
     const paths: string[] = [];
@@ -101,7 +101,7 @@ export class Drives {
     disk.flip(path, { position: this.#random.below(length), mask: 1 << this.#random.below(8) });
   }
 
-  /** Cuts the power as the disk begins its n-th operation from now. */
+  /** Schedules a power cut for `operations` disk operations from now. */
   cutPowerAfter(operations: number): void {
     this.#disk.cutPowerAt(this.#disk.operationCount + operations);
   }
@@ -116,7 +116,7 @@ export class Drives {
     this.#full = isFull;
   }
 
-  /** Clears the slow-disk and full-disk faults. */
+  /** Clears the slow-disk and full-disk faults, and cancels a scheduled power cut. */
   heal(): void {
     this.#slowMs = 0;
     this.#full = false;

@@ -3,13 +3,13 @@ import { isBug, withCauses } from "./bugs.ts";
 
 /** An error that a fault is expected to cause. */
 export interface Excuse {
-  /** The name under which it is counted. */
+  /** The name under which the tolerated error is counted. */
   readonly name: string;
   /** The exact class of the error, or of one of its causes. */
   readonly errorClass: abstract new (
     ...args: never[]
   ) => Error;
-  /** Narrows a class that has other uses too. */
+  /** A pattern that the error's message must also match, for a class that is used for other errors too. */
   readonly message?: RegExp;
 }
 
@@ -20,7 +20,7 @@ export type ExcuseCounts = Readonly<Record<string, number>>;
 export class Excuses {
   readonly #counts: Record<string, number> = {};
 
-  /** A live view of the counts. */
+  /** The counts by name. The returned object reflects later updates. */
   get counts(): ExcuseCounts {
     return this.#counts;
   }
@@ -46,7 +46,7 @@ export class Excuses {
     for (const [name, times] of Object.entries(counts)) this.count(name, times);
   }
 
-  /** Returns the line for a suite's output. */
+  /** Returns one line that lists each excuse with its count, for a suite's output. */
   summary(): string {
     const items = Object.entries(this.#counts).map(([name, times]) => `${name}: ${times}`);
     return `excused: ${items.length === 0 ? "nothing" : items.sort().join("; ")}`;

@@ -14,7 +14,7 @@ import type { V2Simulation } from "./v2-simulation.ts";
 import type { V2CallSpec } from "./v2-step.ts";
 import type { World } from "./world.ts";
 
-/** Dependencies of the forced start, and the simulation around it. */
+/** The parts of the simulation that `ForcedStart` uses. */
 export interface ForcedStartParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];
@@ -26,7 +26,7 @@ export interface ForcedStartParts {
   /** Waits until a condition holds, and returns whether it does. */
   holds(condition: () => boolean): Promise<boolean>;
   pass(ms: number): Promise<void>;
-  /** Makes all watches resume no later than right after this revision. */
+  /** Rewinds the watchers that are past `revision`, so that they resume at `revision + 1`. */
   rewind(revision: number): void;
   complain(text: string): void;
 }
@@ -77,7 +77,7 @@ export class ForcedStart {
     return true;
   }
 
-  /** Sends this many sequential writes to all serving hosts. */
+  /** Sends `writes` pairs of a v3 and a v2 write, to the hosts in turn, one pair every `writeEveryMs`. */
   async load(writes: number): Promise<void> {
     for (let i = 0; i < writes; i++) {
       this.#write(this.#writes % this.#parts.hosts.length);

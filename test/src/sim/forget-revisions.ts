@@ -1,4 +1,4 @@
-/** Removes the revisions that a forced start lost from the v3 history, after checking that none of them had to survive. */
+/** Removes from the v3 history the revisions lost by `--force-new-cluster`, after checking that none of them had to survive. */
 import type { AnyCall, History, Told, WatchLog } from "./history.ts";
 import type { CrashKind } from "./simulated-host.ts";
 
@@ -10,7 +10,7 @@ export interface LastLife {
   readonly how: CrashKind;
 }
 
-/** This long after a response, the write's commit index is durable even across a power cut. */
+/** The time after a write's response by which its commit index is durable, even across a power cut. */
 const knownAfterMs = 1_000;
 
 /** Returns whether a write that a member acknowledged must survive its forced restart, because it had time to persist the commit. */
@@ -22,7 +22,7 @@ export function mustSurvive(
   return last.how === "stop" || returnedMs <= last.endMs - knownAfterMs;
 }
 
-/** Returns whether something happened in a process run that ended with the old cluster. */
+/** Returns whether a process run belongs to the old cluster, before the restart with `--force-new-cluster`. */
 export function isBefore({ host, life }: { readonly host: number; readonly life: number }, last: LastLife): boolean {
   return host !== last.host || life <= last.life;
 }
@@ -47,7 +47,7 @@ function forgetTold({ told }: WatchLog, revision: number): void {
   });
 }
 
-/** Replaces each item with the result of `by`, or removes it. */
+/** Replaces each item in place with the result of `by`, and removes the item if that result is undefined. */
 export function replace<T>(all: T[], by: (one: T) => T | undefined): void {
   const kept = all.map(by).filter((one) => one !== undefined);
   all.length = 0;

@@ -1,4 +1,4 @@
-/** A proxy between a member and its ports, which overrides some methods and works with the target's private fields. */
+/** Proxies that override some methods of a member's ports. The other methods are bound to the target, so its private fields work. */
 import type { Disk, DiskFile, MemberPorts } from "@etcd-ts/server";
 
 /** Returns an object that forwards everything to `target`, except the overridden members. */

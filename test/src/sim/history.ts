@@ -49,12 +49,12 @@ export interface Call<Kind extends CallKind = CallKind> {
   readonly kind: Kind;
   readonly step: number;
   readonly host: number;
-  /** The number of the host's process run. */
+  /** Identifies the run of the host's process that received the call. It increases with each restart. */
   readonly life: number;
   readonly request: CallTypes[Kind][0];
   readonly calledAt: number;
   readonly calledMs: number;
-  /** Infinity if there is no response, or none yet. */
+  /** The sequence number of the response, or Infinity while there is no response. */
   returnedAt: number;
   returnedMs: number;
   response: CallTypes[Kind][1] | undefined;
@@ -68,7 +68,7 @@ export type AnyCall = { [Kind in CallKind]: Call<Kind> }[CallKind];
 export interface SeenEvent {
   readonly revision: number;
   readonly key: string;
-  /** The key's new content; undefined: deleted. */
+  /** The key's new content, or undefined if the key was deleted. */
   readonly kv: Kv | undefined;
   readonly prevKv: Kv | undefined;
 }
@@ -83,7 +83,7 @@ export interface Kv {
   readonly lease: bigint;
 }
 
-/** One message of a watch: a response with events, a progress notification up to a revision, or its cancellation. */
+/** One response that a watcher received: its creation, events, a progress notification, or its cancellation by a compaction. */
 export type Told =
   | {
       readonly kind: "created";
@@ -118,6 +118,6 @@ export interface History {
   /** A watch on all keys from the first revision. The other checks rely on its log. */
   readonly observer: WatchLog;
   readonly watches: WatchLog[];
-  /** Prefix of the keys of a client whose calls are not recorded. Revisions that change only such keys need no author. */
+  /** Prefix of the keys of a client whose calls are not recorded. A revision that changes only such keys needs no matching call. */
   readonly unrecordedPrefix?: string;
 }

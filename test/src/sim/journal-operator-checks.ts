@@ -2,16 +2,16 @@
 import { LeaseGrantRequest } from "@etcd-ts/proto";
 import type { OperatedServer, Site, Surroundings } from "./journal-operator-server.ts";
 
-/** A server that is ready this long after the last fault must commit a write: two election timeouts, and some ticks. */
+/** The time after the last fault from which a ready server must be able to commit a write: two election timeouts plus a few ticks. */
 export const writableAfterMs = 2_500;
-/** A lease that nobody renews must be gone this long after the last fault: a failover, its extension, the TTL and a margin. */
+/** The time after the last fault by which an unrenewed lease must be gone: failover, lease extension, the TTL and a margin. */
 export const expiredAfterMs = 7_000;
 const ttl = 2;
 const renewEveryMs = 500;
-/** Time for a request that meets no fault. */
+/** Maximum duration of a request when there is no fault. */
 const requestMs = 300;
 
-/** Uses production as applications do, and reports what they must never see. */
+/** Sends writes, reads and lease requests to the production cluster, and reports the invariant violations that clients can see. */
 export class OperatorChecks {
   readonly #around: Surroundings;
   readonly #production: Site;
@@ -67,7 +67,7 @@ export class OperatorChecks {
     });
   }
 
-  /** Checks what must hold at all times. */
+  /** Checks that production's journal has not been stopped, and that the regularly renewed lease has not expired. */
   checkSafety(): void {
     const { complain } = this.#around;
     const reason = this.#production.journal.tables.head?.stopReason;
@@ -78,7 +78,10 @@ export class OperatorChecks {
     }
   }
 
-  /** Checks the servers that report ready, when the last fault began or ended `quietMs` ago. Returns their number. */
+  /**
+   * Checks that each ready server has all acknowledged keys, expires leases and commits a write. Returns the number of ready servers.
+   * `quietMs` is the time since a fault last began or ended.
+   */
   async checkReady(quietMs: number): Promise<number> {
     const { complain } = this.#around;
     const ready = await this.ready();

@@ -31,7 +31,7 @@ const allKeys = RangeRequest.create({
 });
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
-/** The time until a server is established: two election timeouts, plus the few statements that its registration takes. */
+/** The time after connecting from which a server must survive the start of its copy: two election timeouts, plus its registration. */
 const establishedAfterMs = 2 * baseOptions.electionMs + 100;
 
 const strayExit: Excuse = { name: "exit of a copied or misdirected server", errorClass: JournalError };
@@ -73,7 +73,7 @@ export class Site {
   /** Whether the database has lost acknowledged entries. */
   isRewound = false;
   downUntilMs = 0;
-  /** Until then reads and heartbeats work, but nothing commits, as without a synchronous standby. */
+  /** The time until which commits fail while reads and heartbeats work, as when the synchronous standby is missing. */
   stalledUntilMs = 0;
 
   constructor(name: string, world: World) {
@@ -94,7 +94,7 @@ export class OperatedServer {
   clock: ProcessClock | undefined;
   member: Member | undefined;
   readonly #around: Surroundings;
-  /** The server whose data directory this one has a copy of. */
+  /** The server from which this server's data directory was copied, if any. */
   #original: OperatedServer | undefined;
   /** Whether a copy of this server has used the same database during the current process. */
   #hasMetCopy = false;
@@ -180,7 +180,7 @@ export class OperatedServer {
     this.#disk.place(identityPath, source.#disk.contents(identityPath));
   }
 
-  /** Writes a key, and calls `done` if that is acknowledged. */
+  /** Writes a key, and calls `done` if the write is acknowledged. */
   put(key: string, done: () => void): void {
     const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
     this.member?.propose("put", request, (error) => error === undefined && done());
@@ -225,7 +225,7 @@ export class OperatedServer {
     };
   }
 
-  /** Runs an operation after a millisecond, and checks a batch that it commits. */
+  /** Runs a database operation after 1 ms. If the operation commits a batch, checks that the server has no keys from another site. */
   #carry<T>(operation: () => T, { site, clock }: { readonly site: Site; readonly clock: ProcessClock }): Promise<T> {
     return new Promise((resolve, reject) => {
       clock.setTimer(1, () => {

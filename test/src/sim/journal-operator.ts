@@ -21,7 +21,7 @@ export interface OperatorReport {
   readonly excused: ExcuseCounts;
 }
 
-/** One schedule: production, a staging site for clones, and a site that is empty until someone bootstraps a cluster there. */
+/** Runs one schedule on three databases: production, staging for clones, and one that is empty until another cluster is bootstrapped. */
 class Schedule {
   readonly #steps: string[] = [];
   readonly #violations: string[] = [];
@@ -34,7 +34,7 @@ class Schedule {
   /** The machine on which clones and other clusters run. */
   readonly #spare: OperatedServer;
   readonly #checks: OperatorChecks;
-  /** When the last fault began or will end. */
+  /** The time at which the latest fault ends. For an instantaneous fault, the time at which it happened. */
   #disturbedMs = 0;
   #hasOtherCluster = false;
 
@@ -127,7 +127,7 @@ class Schedule {
     this.#record(`production is ${kind.replace("UntilMs", "")} for ${forMs} ms`, forMs);
   }
 
-  /** Replaces production's database under the running servers, without a loss. */
+  /** Replaces production's database while the servers keep running, without losing data. */
   async #swap(): Promise<void> {
     const { journal } = this.#production;
     const [how, origin] = this.#pick([
@@ -136,7 +136,7 @@ class Schedule {
       ["a synchronous standby", { timeline: journal.origin.timeline + 1 }],
     ] as const);
     this.#record(`swap production's database for ${how}`);
-    // From now on an earlier physical clone is indistinguishable from a former primary, which the manual states as a limit.
+    // Give an earlier physical clone a new identity: after this swap it would look like a former primary, a documented limitation.
     if (how !== "a loaded dump") await this.#disown(journal.origin.tables);
     journal.origin = { ...journal.origin, ...origin };
   }
@@ -173,7 +173,7 @@ class Schedule {
     spare.kill();
   }
 
-  /** Starts a copy of a server's data directory next to the established original. */
+  /** Starts a second server on a copy of a running server's data directory, against the same database. */
   async #copyServer(source: OperatedServer): Promise<void> {
     await this.#checks.pass(Math.max(0, this.#disturbedMs - this.#nowMs) + writableAfterMs);
     await this.#spare.replaceDirectory(source);
@@ -196,7 +196,7 @@ class Schedule {
     this.#spare.kill();
   }
 
-  /** Changes where a server's URL leads, with a restart or under the running process, while a client writes to it. */
+  /** Points a server's journal URL at `site`. Then either restarts the server, or sends a write to the running process. */
   #misdirect(server: OperatedServer, site: Site, { restarts = this.#random.below(2) === 0 } = {}): void {
     this.#record(`${server.name} ${restarts ? "restarts" : "runs on"} against ${site.name}`);
     server.site = site;
@@ -218,7 +218,7 @@ class Schedule {
       this.#violations.push("a server is not ready after the repair");
   }
 
-  /** Rewinds production to before an acknowledged write. Its servers must stop, and after a physical rewind the journal too. */
+  /** Rewinds production to before an acknowledged write. Its servers must stop; after a physical rewind, so must the journal. */
   async #rewind(): Promise<void> {
     const { journal } = this.#production;
     const tables = structuredClone(journal.tables);
@@ -244,7 +244,7 @@ export function runJournalOperator(seed: number, mutation?: JournalMutation): Pr
   return new Schedule(seed, mutation).run();
 }
 
-/** Runs a range of seeds and names each that fails; for a single seed it prints the steps too. Returns the exit code. */
+/** Runs a range of seeds and prints each failing seed. For a single seed it also prints the steps. Returns the exit code. */
 export async function runJournalOperatorSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,

@@ -44,7 +44,7 @@ export interface JournalSimulationParts {
   complain(text: string): void;
 }
 
-/** Starts members on one fake database, and injects the faults that replace those of the peer network. */
+/** Starts members on one fake database, and injects the faults that take the place of peer network faults. */
 export class JournalSimulation {
   readonly #parts: JournalSimulationParts;
   readonly #random: SeededRandom;
@@ -111,7 +111,7 @@ export class JournalSimulation {
     put(witness, (error) => {
       isAcknowledged = error === undefined;
     });
-    // Long enough for the acknowledging server to commit its store, so that the write survives a crash.
+    // Wait long enough for the acknowledging server to commit its store, so that the write survives a crash.
     await pass(1_500);
     if (!isAcknowledged) return complain("a write before the failover was not acknowledged");
     if (this.#random.below(2) === 0) witness.pause(1_000);
@@ -119,7 +119,7 @@ export class JournalSimulation {
     this.#journal.tables = standby;
     this.#hasLostTail = true;
     await pass(200);
-    // Few enough that no checkpoint replaces the history before the acknowledging server has seen it.
+    // Send at most three writes, so that no checkpoint replaces the diverged entries before the acknowledging server has read them.
     for (let count = this.#random.below(4); count > 0 && others.length > 0; count--) put(others[0]!, () => {});
     await pass(5_000);
     if (hosts().some(({ life }) => life?.serving === true)) complain("a server serves although entries were lost");
@@ -129,7 +129,7 @@ export class JournalSimulation {
     const carryHint = (deliver: () => void) => {
       if (!this.#isLost(index)) life.clock.setTimer(this.#delayMs(), deliver);
     };
-    // Every third server is behind a pooler.
+    // Every third server is behind a connection pooler, and so receives no hints (notifications of new entries).
     return {
       carry: (operation) => this.#carry(operation, { index, life }),
       carryHint: index % 3 === 2 ? undefined : carryHint,
@@ -158,7 +158,7 @@ export class JournalSimulation {
     });
   }
 
-  /** Runs a delayed statement, unless its process has died: it would then look like the heartbeat of a duplicate process. */
+  /** Runs a delayed statement, unless its process has died. A dead process's statement would look like a duplicate server's heartbeat. */
   #late(operation: () => unknown, life: Life): void {
     if (!life.clock.dead) operation();
   }

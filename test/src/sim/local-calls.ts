@@ -24,7 +24,7 @@ export interface Tampering {
   request?(path: string, request: unknown): unknown;
   /** Changes a response before the client sees it. */
   response?(path: string, response: unknown, request: unknown): unknown;
-  /** Replaces a message of a stream by others. */
+  /** Returns the messages that the client receives in place of one message of a response stream. */
   message?(path: string, message: unknown): unknown[];
 }
 
@@ -182,7 +182,7 @@ function collectPieces(sizeBytes: number, succeed: (message: Uint8Array) => void
   };
 }
 
-/** The messages of a run of frames, each behind gRPC's 5-byte prefix. */
+/** Splits a buffer of consecutive gRPC messages, and returns each without its 5-byte prefix. */
 function messagesOf(frames: Uint8Array): Uint8Array[] {
   const messages: Uint8Array[] = [];
   const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);

@@ -276,7 +276,7 @@ export const mutations: readonly PinnedMutation[] = [
   },
 ];
 
-/** A separate mutation: a member that loops forever within one event. */
+/** A mutation that makes a member loop forever within one event. It is not part of `mutations`. */
 export const endless: NamedMutation = {
   name: "a member has no end of work",
   hosts: 1,
@@ -336,7 +336,7 @@ function without(clock: Clock, delayMs: number): Clock {
   return forwarding(clock, { setTimer });
 }
 
-/** A mutation that repeats the previous response for every third identical range. */
+/** Returns a response hook that gives every third repeated Range request the stale response to an earlier identical request. */
 function remembering(responses: Map<string, unknown>) {
   let count = 0;
   return (path: string, response: unknown, request: unknown): unknown => {

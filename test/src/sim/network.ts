@@ -29,14 +29,14 @@ export interface Weather {
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;
 const chunkMs = 1;
-/** Under any conditions, this share of numbered forwards is delivered again, late enough for an election or a restart to intervene. */
+/** The share, in thousandths, of forwarded proposals that are delivered again later, possibly after an election or a restart. */
 const replayShare = 100;
 const replayMsMax = 4_000;
 
-/** The run of a process that is on the network; its messages end with its clock. */
+/** One run of a process that uses the network. It stops sending and receiving messages once its clock is dead. */
 interface NetworkedProcess {
   readonly clock: ProcessClock;
-  /** Receives the errors of its handlers. */
+  /** The logger for errors in the process's request and snapshot handlers. */
   readonly log: Logger;
 }
 
@@ -70,12 +70,12 @@ export class Network {
     this.#random = new SeededRandom(seed);
   }
 
-  /** The address of a host. */
+  /** Returns the peer URL of the host with this index. */
   static urlOf(index: number): string {
     return `http://10.0.0.${index + 1}:2380`;
   }
 
-  /** The host at an address. */
+  /** Returns the index of the host with this peer URL. */
   static indexOf(url: string): number {
     return Number(/^http:\/\/10\.0\.0\.(\d+):/.exec(url)?.[1] ?? Number.NaN) - 1;
   }
@@ -88,7 +88,7 @@ export class Network {
     });
   }
 
-  /** Cuts links (`from>to`) for a while. */
+  /** Cuts directed links, given as `[from, to]` host indexes, for `forMs`. */
   cut(links: readonly (readonly [number, number])[], forMs: number): void {
     const names = links.map(([from, to]) => `${from}>${to}`);
     for (const name of names) this.#cut.add(name);
@@ -139,7 +139,7 @@ export class Network {
 
   #send(from: Station, to: number | undefined, message: Message): void {
     if (to === undefined || from.life.clock.dead) return;
-    // Unlike a numbered forward, a duplicate `MsgProp` would be applied twice, in etcd too. Real streams duplicate nothing.
+    // Never duplicate a `MsgProp`: it has no sequence number, so it would be applied twice, as in Go etcd. Real streams do not duplicate.
     const mayRepeat = message.type !== MessageType.prop;
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) this.#carry(from, to, message);

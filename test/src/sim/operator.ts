@@ -15,7 +15,7 @@ const retryMs = 300;
 /** The time allowed for a corrupted host to start or fail. */
 const damageMs = 2_000;
 
-/** The desired membership of a host: a voter at once, a learner first, or none. */
+/** The desired membership of a host: whether it is added again after its removal, and if so whether it joins as a learner first. */
 export interface Placing {
   readonly stays: boolean;
   readonly asLearner: boolean;
@@ -46,7 +46,7 @@ export class Operator {
     return this.#current !== undefined;
   }
 
-  /** Whether the member of a host is to be removed. */
+  /** Returns whether the operator's current job is for this host, in which case the removal of its member is expected. */
   removes(index: number): boolean {
     return this.#current === index;
   }
@@ -86,7 +86,7 @@ export class Operator {
     const present = [...this.#parts.hosts.keys()].filter((one) => one === index || this.#parts.hosts[one]!.wanted);
     host.join(this.#parts.options(index, present.map((one) => `m${one}=${Network.urlOf(one)}`).join(",")));
     if (asLearner) await this.#promote(index);
-    // A member that has not started yet would be rejected if the membership differed from its flags.
+    // Wait until the member serves: a further membership change would make its `--initial-cluster` stale, and its start would fail.
     while (host.life?.serving !== true) await this.#retry();
   }
 
@@ -103,7 +103,7 @@ export class Operator {
     }
   }
 
-  /** Adds a host's member. Any member list that includes it confirms that, because there may be no quorum until it has started. */
+  /** Adds a host's member. A serializable MemberList is enough to confirm the addition, as there may be no quorum until it starts. */
   async #add(index: number, isLearner: boolean): Promise<void> {
     for (;;) {
       const request = { peerUrls: [Network.urlOf(index)], isLearner };
@@ -135,7 +135,7 @@ export class Operator {
     return new Promise((resolve) => this.#parts.world.clock.setTimer(retryMs, resolve));
   }
 
-  /** Calls each host in turn, except the affected one. Returns undefined if there is no response, or an error. */
+  /** Sends one request to the next listening host in round-robin order, skipping host `about`. Returns undefined on error or timeout. */
   #call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,
@@ -154,7 +154,7 @@ export class Operator {
   }
 }
 
-/** Whether a host accepts clients. One that restarted without a quorum does too, so that the operator can learn who is missing. */
+/** Returns whether a host accepts clients: its member is serving, or has restarted without a quorum and serves in isolation. */
 function isListening({ life }: SimulatedHost): boolean {
   return life !== undefined && (life.serving || life.member?.cluster.isolation.isActive === true);
 }

@@ -29,12 +29,12 @@ export interface PlantedBug extends ProcessMutation {
   hasFired(): boolean;
 }
 
-/** The file into which a member receives a snapshot. */
+/** Matches the path of the temporary file into which a member receives a snapshot. */
 const partialSnapshot = /\/snap\/.*\.\d+\.tmp$/;
 
 type Reach = (phase: Phase, cause?: unknown) => void;
 
-/** Returns the mutation for one run. */
+/** Returns a mutation that throws one `errorClass` error when a member first reaches the phase `wanted`. */
 export function plantBug(wanted: Phase, errorClass: new (message: string, options: ErrorOptions) => Error): PlantedBug {
   let hasFired = false;
   const reach: Reach = (phase, cause) => {
@@ -45,7 +45,7 @@ export function plantBug(wanted: Phase, errorClass: new (message: string, option
 
   const members: Member[] = [];
   const hasData = () => members.some(({ store }) => store.currentRevision > 1);
-  /** How each process has started. Its logger identifies it. */
+  /** The kind of start (bootstrap, joining or restart) of each process. A process is identified by its logger. */
   const starts = new Map<Logger, Phase>();
 
   return {

@@ -13,7 +13,7 @@ export class ProcessClock implements Clock {
   #dead = false;
   #isPaused = false;
   #resumeCount = 0;
-  /** End of the blocking call that the process is in, if any. */
+  /** The time at which the process's current blocking call returns, if it is in one. */
   #blockedUntilMs: number | undefined;
   /** Calls that came due while the process was paused or blocked. */
   #held: (() => void)[] = [];
@@ -46,7 +46,7 @@ export class ProcessClock implements Clock {
     this.#wallOffsetMs += byMs;
   }
 
-  /** Returns true in every other second, so that schedules cover busy leaders, idle leaders and the transitions. */
+  /** Reports the process as busy during every other second, so that schedules cover busy leaders, idle leaders and the transitions. */
   isBusy(): boolean {
     return this.nowMs() % 2_000 < 1_000;
   }
@@ -64,7 +64,7 @@ export class ProcessClock implements Clock {
     this.endOfTurn(run);
   }
 
-  /** Runs something inside the process: now, when it resumes, or never. */
+  /** Runs a callback as part of the process. Defers it while the process is paused or blocked, and drops it if the process is dead. */
   enter(run: () => void): void {
     if (this.#dead) return;
     if (this.#isPaused || this.#blockedUntilMs !== undefined) {

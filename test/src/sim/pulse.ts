@@ -1,6 +1,6 @@
 /**
  * The liveness signal of a simulation thread: memory shared with its supervisor, which shows the schedule's progress
- * without needing either event loop. A pulse that stops means an event that never ends.
+ * without needing either event loop. If the beats stop, the thread is stuck in an endless event.
  */
 
 /** The index of each 64-bit field in the shared memory. */
@@ -17,7 +17,7 @@ export class Pulse {
     this.#numbers = new Float64Array(memory);
   }
 
-  /** Records the start of an event at this simulated time, or of the checks, or of the next schedule. */
+  /** Signals progress at the simulated time `nowMs`. Called at the start of each event, of the final checks, and of each schedule. */
   beat(nowMs: number): void {
     this.#numbers[fields.beats]!++;
     this.#numbers[fields.nowMs] = nowMs;

@@ -1,11 +1,11 @@
 /**
- * Quotas under crashes, power cuts, partitions and snapshots. Clients put, delete, run nested transactions and revoke leases below
+ * Tests quotas under crashes, power cuts, partitions and snapshots. Clients put, delete, run nested transactions and revoke leases below
  * nested prefixes, while an operator changes one quota and some rate limits. After every response and every 20 ms, each member is
  * checked against its records:
  *
  * - The fixed quotas, which were set before the first write, are never exceeded.
- * - The use that a member tracks is the use that its records add up to.
- * - Any two members, across all restarts, have the same rules, use and revision at the same log index.
+ * - The usage that a member tracks equals the total size and number of its keys.
+ * - Any two members, across all restarts, have the same limits, usage and revision at the same log index.
  */
 
 import { Compare, KeyValue, type MethodInfo, RangeRequest, RequestOp, services, type TxnRequest } from "@etcd-ts/proto";
@@ -239,7 +239,7 @@ class QuotaSimulation {
     if (state !== first) this.#complain(`members differ at index ${appliedIndex}: ${first} and ${state}`);
   }
 
-  /** Adds up the records of each quota, and returns its limits and use as text. */
+  /** Checks each quota's tracked usage against the stored keys, and returns each quota's limits and usage as text. */
   #checkUse({ store, state: { quotas } }: Member): string[] {
     const range = store.rangeAt(store.currentRevision, everything);
     const records = "kvs" in range ? range.kvs.map((record) => KeyValue.decode(record)) : [];

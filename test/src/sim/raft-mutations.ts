@@ -56,7 +56,7 @@ export const votingForAll: Interference = {
   },
 };
 
-/** Makes a member repeat its pending proposals as soon as it learns of a new leader, which may yet commit them. */
+/** Makes a member resend its pending proposals as soon as it learns of a new leader, although the originals may still commit. */
 export function repeatWithoutProof({ log, events }: Member): void {
   const { replicatedLog } = log;
   const propose = replicatedLog.propose.bind(replicatedLog);
@@ -72,7 +72,7 @@ export function repeatWithoutProof({ log, events }: Member): void {
   });
 }
 
-/** Returns a leader that treats every forwarded proposal as part of a new session, and so detects no duplicates. */
+/** Returns a defect in which the leader treats every forwarded proposal as part of a new session, and so detects no duplicates. */
 export function forgettingForwards(): Interference {
   let session = 0n;
   return {
@@ -82,7 +82,7 @@ export function forgettingForwards(): Interference {
   };
 }
 
-/** Returns a leader that appends forwards of earlier terms. */
+/** Returns a defect in which the leader appends proposals that were forwarded to it in an earlier term. */
 export function ignoringForwardTerms(): Interference {
   let ledTerm = 0;
   return {

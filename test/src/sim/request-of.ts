@@ -33,7 +33,7 @@ export const methods: { [Kind in CallKind]: MethodInfo<CallTypes[Kind][0], CallT
   hashKv: Maintenance.HashKV,
 };
 
-/** A distance into the future that no revision can reach before the response, wherever the observer is. */
+/** The offset from the latest revision for a compaction of a future revision. It is so large that the store never reaches it. */
 const farAhead = 100_000;
 
 /** The revisions that clients have seen. Steps specify revisions relative to them. */

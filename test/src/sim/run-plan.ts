@@ -19,7 +19,7 @@ export async function runPlan(plan: Plan, parts: SimulationParts = {}): Promise<
   return { outcome, complaints: [...checkHistory(outcome), ...checkV2(outcome.v2)] };
 }
 
-/** The hash of everything that clients saw. */
+/** Returns a short hash of the v3 and v2 histories, for comparing runs. */
 export function hashOf({ history, v2 }: Outcome): string {
   return createHash("sha256")
     .update(show([history, v2]))

@@ -2,13 +2,13 @@
 import { availableParallelism } from "node:os";
 import { type Job, type Report, SimulationThread } from "./simulation-thread.ts";
 
-/** The schedules from `seed` to before `end`, which differ only in their seed. */
+/** A range of seeds from `seed` up to but not including `end`, and the settings that their schedules share. */
 export interface SeedRange {
   readonly seed: number;
   readonly end: number;
   readonly seconds: number;
   readonly hosts: number;
-  /** Whether the log is a journal in a database, and not Raft. */
+  /** Whether the log is replicated through a journal in a database instead of Raft. */
   readonly journal?: boolean;
   /** Whether the cluster has a witness. */
   readonly witness?: boolean;
@@ -24,7 +24,7 @@ export interface SeedThreads {
 
 /**
  * Runs the schedules of a seed range, each thread taking the next unclaimed one. `tell` receives each result, and
- * returns whether to continue. Returns the seed at which it stopped the run.
+ * returns whether to continue. Returns the seed for which `tell` returned false, or undefined if all seeds ran.
  */
 export async function runSeeds(
   { seed: first, end, ...rest }: SeedRange,

@@ -29,7 +29,7 @@ const recoveryMs = 20_000;
 const placingMs = 60_000;
 /** Longest time from the loss of half of the members to the next write, with a witness. */
 const failoverMs = 5_000;
-/** Leases with at most this TTL have expired by the end of the schedule. */
+/** The largest TTL for which a lease must have expired by the end of the schedule. */
 export const shortTtlSeconds = 8;
 
 const wholeSpan = { key: "\0", end: "\0" } as const;
@@ -45,14 +45,14 @@ const readAll: RangeSpec = {
 };
 const watchAll: WatchSpec = { kind: "watch", ...wholeSpan, prevKv: true, filters: [], progressNotify: false, slow: 0 };
 
-/** History of a schedule, with all that its checks need. */
+/** The result of running a schedule: the v3 and v2 histories to check, the violations so far, and statistics. */
 export interface Outcome {
   readonly history: History;
   readonly v2: V2History;
-  /** Complaints from while the schedule ran. */
+  /** The violations that were reported while the schedule ran. */
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
-  /** When the last lease could still be renewed. */
+  /** The simulated time after which no client renewed a lease. */
   readonly lastCallMs: number;
   readonly events: number;
   readonly lives: number;
@@ -170,7 +170,7 @@ class Simulation {
   /** Once the leader reports the witness as released, cuts the power of half of the hosts. The others must then commit a write. */
   async #loseHalf(witness: WitnessSimulation): Promise<void> {
     const hosts = this.#hosts;
-    // A removal that the operator has requested may still be in flight.
+    // A requested removal of the witness may still be in flight, so check for it again after waiting.
     const isRemoved = () => hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined);
     // Members that serve may still be electing a leader, which takes seconds without pre-vote.
     await this.#holds(() => hosts.some(({ life }) => life?.member?.isLeader === true), recoveryMs);
@@ -236,7 +236,7 @@ class Simulation {
     await this.#readEverything();
   }
 
-  /** Finishes the operator's job, and adds every host that is not a member, because each has pending watches. */
+  /** Finishes the operator's job, and adds every host that is not a member, because the watchers on each host must be able to catch up. */
   async #placeEverybody(): Promise<void> {
     for (const [index, host] of this.#hosts.entries()) {
       if (!(await this.#holds(() => !this.#operator.busy, placingMs))) break;

@@ -34,7 +34,7 @@ export interface Mutation {
   /** Replaces the member's ports; `store` is the disk of its backend. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
   tampering?(): Tampering;
-  /** Modifies a member that has just started, or the route to its v2 API. */
+  /** Modifies a member that has just started. */
   member?(member: Member, life: Life): void;
   v2?(route: HttpRoute, life: Life): HttpRoute;
 }
@@ -49,7 +49,7 @@ export interface SimulatedHostParts {
   readonly network: Network;
   readonly v2Dialect: V2Dialect;
   readonly mutation?: Mutation | undefined;
-  /** Set if the member runs on a journal. */
+  /** The journal that the member runs on, or undefined if it uses Raft. */
   readonly journal?: HostJournal | undefined;
   /** Called when a process run has begun to serve. */
   onServing(life: Life): void;
@@ -109,16 +109,16 @@ export class SimulatedHost {
   readonly #drives: Drives;
   /** The member's start options; undefined while the host is not a member. */
   #options: MemberOptions | undefined;
-  /** Whether it is a new member that has not started yet. */
+  /** Whether the host is a new member that has not started yet. */
   #isJoining = false;
-  /** Whether a bit was flipped on its current drives. */
+  /** Whether a bit was flipped on the host's current drives. */
   #isDamaged = false;
   #life: Life | undefined;
   #lives = 0;
   #stopping: Life | undefined;
-  /** Whether its next start uses `--force-new-cluster`. */
+  /** Whether the member's next start uses `--force-new-cluster`. */
   #forced = false;
-  /** The process is not restarted before this time. */
+  /** The earliest time at which the process may be restarted. */
   #downUntilMs = 0;
 
   constructor(parts: SimulatedHostParts) {
@@ -203,14 +203,14 @@ export class SimulatedHost {
     this.start();
   }
 
-  /** Kills the process and damages what it wrote. From now on it may refuse to start because of corruption. */
+  /** Kills the process and flips a bit in its WAL or a snapshot. From now on the member may refuse to start because of corruption. */
   damage(): void {
     this.#isDamaged = true;
     this.crash("kill", damageMs);
     void this.#drives.damage();
   }
 
-  /** Cuts the power as the disk begins its n-th operation from now. */
+  /** Schedules a power cut for `operations` disk operations from now. */
   cutPowerAfter(operations: number): void {
     this.#drives.cutPowerAfter(operations);
   }
@@ -302,7 +302,7 @@ export class SimulatedHost {
     const v2 = openV2({ member, clock: life.clock, log: life.log, dialect: v2Dialect });
     life.v2 = mutation?.v2?.(v2, life) ?? v2;
     mutation?.member?.(member, life);
-    // Begin the member's isolation when no leader is found, as `ListenerOpening` does in a real process.
+    // If no leader is found, let the member accept clients in isolation, as `ListenerOpening` does in a real process.
     const { leaders, isolation } = member.cluster;
     const stopWatching = leaders.onMissing(() => void (isolation.isActive || isolation.begin()));
     member.published().then(

@@ -11,11 +11,11 @@ import type { ExcuseCounts } from "./excuses.ts";
 import { Pulse } from "./pulse.ts";
 import type { Plan } from "./step.ts";
 
-/** A schedule to run, given as a seed or a plan. It may name one of `mutations`, or `endless`. */
+/** A schedule to run, given as a seed or a plan. `mutation` is the name of an entry of `mutations`, or of `endless`. */
 export interface Job {
   readonly plan: PlanOptions | Plan;
   readonly mutation?: string;
-  /** For debugging: errors have stack traces, and the history has a hash. */
+  /** Whether to capture stack traces and compute the history's hash, for debugging. */
   readonly detailed?: boolean;
 }
 
@@ -24,9 +24,9 @@ export interface Report {
   /** The violations of the schedule; empty if it passed. */
   readonly complaints: readonly string[];
   readonly excused: ExcuseCounts;
-  /** Whether one of its events never ended, so that a rerun would hang just as long. */
+  /** Whether one of the schedule's events never ended, so that a rerun would hang just as long. */
   readonly isStuck: boolean;
-  /** The hash of everything that clients saw, if it was asked for. */
+  /** The hash of everything that clients saw, or an empty string unless the job is `detailed`. */
   readonly hash: string;
   readonly calls: number;
   readonly answered: number;
@@ -43,7 +43,7 @@ export interface WorkerInput {
 const usualPatienceSeconds = 60;
 const lookMs = 1000;
 
-/** The thread; it starts with its first job. */
+/** A worker thread that runs schedules, and is terminated if it hangs. The first call of `run` starts it. */
 export class SimulationThread {
   readonly #patienceSeconds: number;
   #worker: Worker | undefined;
@@ -53,7 +53,7 @@ export class SimulationThread {
     this.#patienceSeconds = patienceSeconds;
   }
 
-  /** Runs a schedule; one at a time. Rejects when the simulation itself is broken. */
+  /** Runs a schedule and resolves with its report. Calls must not overlap. Rejects if the worker throws or exits. */
   run(job: Job): Promise<Report> {
     this.#worker ??= this.#start();
     const worker = this.#worker;
@@ -99,7 +99,7 @@ export class SimulationThread {
     });
   }
 
-  /** Counts polls instead of seconds, so that a pause of the whole process is not mistaken for a hung thread. */
+  /** Calls `onSilence` if the pulse stops. Counts polls instead of seconds, so that a paused process is not mistaken for a hung thread. */
   #watch(onSilence: () => void): NodeJS.Timeout {
     let seen = this.#pulse.beats;
     let silent = 0;

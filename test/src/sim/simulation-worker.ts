@@ -10,7 +10,7 @@ const stackTraceLimit = 10;
 const pulse = new Pulse((workerData as WorkerInput).memory);
 
 parentPort!.on("message", (job: Job) => {
-  // An error terminates the thread, and is reported that way.
+  // A rejection is deliberately left unhandled: it terminates the thread, and `SimulationThread` receives the error.
   void run(job).then((report) => parentPort!.postMessage(report));
 });
 

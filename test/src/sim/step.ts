@@ -10,7 +10,7 @@ import type { Weather } from "./network.ts";
 import type { CrashKind } from "./simulated-host.ts";
 import type { V2Spec } from "./v2-plan.ts";
 
-/** A key or an interval of keys; `end` as in the API ("" one key, "\0" from the key on). */
+/** A key or a key range. `end` is the API's `range_end`: "" selects only `key`, and "\0" selects all keys from `key` on. */
 export interface Span {
   readonly key: string;
   readonly end: string;
@@ -19,7 +19,7 @@ export interface Span {
 /** A range request with its options. */
 export interface RangeSpec extends Span {
   readonly kind: "range";
-  /** How many revisions before the newest one seen; undefined for the current revision. */
+  /** The revision to read, as a distance back from the newest revision that clients have seen. Undefined reads the current revision. */
   readonly back?: number | undefined;
   readonly serializable: boolean;
   readonly limit: number;
@@ -34,7 +34,7 @@ export interface PutSpec {
   readonly kind: "put";
   readonly key: string;
   readonly value: string;
-  /** Number of a lease, 0 for none. */
+  /** The number that identifies the lease within the schedule (see `leaseId`), or 0 for no lease. */
   readonly lease: number;
   readonly prevKv: boolean;
   readonly ignoreValue: boolean;
@@ -56,7 +56,7 @@ export interface CompareSpec extends Span {
   readonly value: string;
 }
 
-/** A transaction, whose branches may hold further ones. */
+/** A transaction, whose branches may contain nested transactions. */
 export interface TxnSpec {
   readonly kind: "txn";
   readonly compare: readonly CompareSpec[];
@@ -80,7 +80,7 @@ export type CallSpec =
 /** A watch, which resumes from its last revision after each crash. */
 export interface WatchSpec extends Span {
   readonly kind: "watch";
-  /** How many revisions before the newest one seen. Negative is in the future, and undefined means from now on. */
+  /** The start revision, as a distance back from the newest revision seen. Negative is in the future, and undefined means from now on. */
   readonly back?: number | undefined;
   readonly prevKv: boolean;
   readonly filters: readonly FilterType[];
@@ -122,18 +122,18 @@ export interface Step {
   readonly atMs: number;
   /** The position in the original schedule, which identifies the step after minimization. */
   readonly number: number;
-  /** Index of the host it concerns. */
+  /** The index of the host that the step acts on. */
   readonly host: number;
   readonly what: CallSpec | WatchSpec | FaultSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
 }
 
-/** The host that survives, how its process ends, and how long it is partitioned before that. */
+/** The plan for a `--force-new-cluster` restart: the surviving host, how its process ends, and how long it is partitioned first. */
 export interface ForcedStartPlan {
   readonly survivor: number;
   readonly how: CrashKind;
   /** The duration of the partition; 0 means that the survivor stays connected. */
   readonly cutMs: number;
-  /** How long the last writes are in flight. */
+  /** The time between sending the last writes and the loss of the other hosts. */
   readonly lastMs: number;
 }
 
@@ -149,9 +149,9 @@ export interface Plan {
   readonly tickAdvance: boolean;
   /** Whether members use pre-vote, which is off by default in 3.4. */
   readonly preVote: boolean;
-  /** How the schedule ends with a forced start, if it does. */
+  /** The `--force-new-cluster` restart with which the schedule ends, if any. */
   readonly forcedStart: ForcedStartPlan | undefined;
-  /** Whether the log is a journal in a database, and not Raft. */
+  /** Whether the log is replicated through a journal in a database instead of Raft. */
   readonly journal?: boolean;
   /** Whether the cluster has a witness. */
   readonly witness?: boolean;

@@ -1,7 +1,7 @@
 /**
  * Checks that v2 watches report every matching change once and in order: a long poll the first one from `waitIndex` on, and a stream
- * all of them. As in etcd, a stream reports the removal of the watched node twice. Refreshes are never reported, and hidden keys only
- * from the history. A watch from a past index gets one event, even as a stream, and an error if the index is too old.
+ * all of them. As in etcd, a stream reports the removal of the watched node twice. Refreshes are never reported. Hidden keys appear only
+ * in past events. A watch from a past index gets one event, even as a stream, or an error if the index is too old.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";
@@ -9,7 +9,7 @@ import type { V2EventJson, V2History, V2WatchLog } from "./v2-history.ts";
 import { type V2Log, withoutTtl } from "./v2-log.ts";
 import { isBelow } from "./v2-model.ts";
 
-/** The number of events in a member's v2 history. */
+/** Maximum number of events in a member's v2 history. */
 const historyMax = 1000;
 
 /** Facts from other checks that watches are compared with. */
@@ -27,7 +27,7 @@ export function checkV2Watches(history: V2History, parts: WatchCheckParts): stri
   );
 }
 
-/** Returns the highest index observed in each process run at a time when all its responses had arrived. */
+/** Returns the last sampled v2 index of each process run, keyed by `host/life`. Its watchers must have received all events up to it. */
 function reachedBy({ samples }: V2History): Map<string, number> {
   const reached = new Map<string, number>();
   for (const { host, life, index } of samples) reached.set(`${host}/${life}`, index);
@@ -66,7 +66,7 @@ class WatchCheck {
     return isRight ? [] : [this.#complaint(`was refused at index ${startIndex} with ${show(error)}`)];
   }
 
-  /** Returns the event that a watch from a past index finds, if any. */
+  /** Returns the index of the first past event that matches the watch, as an array of one element or an empty array. */
   #past(startIndex: number): number[] {
     const { log } = this.#parts;
     let isFirst = true;

@@ -9,7 +9,7 @@ import type { V2Call, V2ErrorJson, V2EventJson, V2History } from "./v2-history.t
 import type { V2CallSpec } from "./v2-step.ts";
 import type { World } from "./world.ts";
 
-/** The host that a request is sent to, and its step. */
+/** The host that a request is sent to, its index, and the number of the schedule step that sends the request. */
 export interface V2Target {
   readonly host: SimulatedHost;
   readonly index: number;
@@ -25,7 +25,7 @@ const methods = {
   read: "GET",
 } as const;
 const flag = (is: boolean) => (is ? "true" : undefined);
-/** Maximum pending writes. They can all commit at once, and more could overflow a member's event history before it is dumped. */
+/** Maximum number of pending writes. If more committed at once, they could overflow a member's event history before it is dumped. */
 const pendingMax = 600;
 const pendingMs = 10_000;
 /** The signal of a request that is never cancelled. */

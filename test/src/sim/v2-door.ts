@@ -30,7 +30,7 @@ export type V2Form = Readonly<Record<string, string | undefined>>;
 /** A request on a key. */
 export interface V2Asked {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
-  /** Path of the key, from `/` on. */
+  /** The key's path, with a leading `/`. */
   readonly key: string;
   readonly form: V2Form;
 }
@@ -43,7 +43,7 @@ const passwords = {
 const notFound: HttpResponse = { status: 404, headers: {}, body: "" };
 const encoder = new TextEncoder();
 
-/** Opens the API of a member. Errors of its handlers are logged, as the listener logs them. */
+/** Returns the HTTP handler of a member's v2 API. Errors that it throws are logged, as the real listener does. */
 export function openV2({ member: inner, clock, log, dialect }: V2DoorParts): HttpRoute {
   const member = createV2Member(inner, { clock, stats: undefined });
   const store = new V2AuthStore({ member, passwords });

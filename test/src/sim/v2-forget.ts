@@ -1,5 +1,5 @@
 /**
- * Removes the indexes that a forced start lost from the v2 history. The survivor's tree first diverges where it removed
+ * Removes from the v2 history the indexes lost by `--force-new-cluster`. The survivor's tree first diverges where it removed
  * the other members, because their removal is an event of the tree too.
  */
 import { isBefore, type LastLife, mustSurvive, replace } from "./forget-revisions.ts";
@@ -9,7 +9,7 @@ import { withoutTtl } from "./v2-log.ts";
 
 const ofMembers = "/0/";
 
-/** Removes everything after the last surviving index; `now` is the survivor's tree. Returns violations for writes that should have survived. */
+/** Removes all that follows the last surviving index; `now` is the survivor's tree. Returns violations for wrongly lost writes. */
 export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): string[] {
   const index = survivingIndex(
     history.dumps.filter((dump) => isBefore(dump, last)),

@@ -42,14 +42,14 @@ export interface V2Call {
   readonly asked: V2Asked;
   readonly calledAt: number;
   readonly calledMs: number;
-  /** The member's wall clock at the request, and at the response. */
+  /** The member's wall-clock time when the request was sent. `returnedWallMs` is its time at the response. */
   readonly calledWallMs: number;
   returnedWallMs: number;
-  /** Infinity if there is no response, or none yet. */
+  /** The sequence number of the response, or Infinity while there is no response. */
   returnedAt: number;
   returnedMs: number;
   status: number;
-  /** `X-Etcd-Index`; undefined if there is no response, or it lacks the header. */
+  /** The response's `X-Etcd-Index`; undefined if there is no response, or it lacks the header. */
   index: number | undefined;
   event: V2EventJson | undefined;
   error: V2ErrorJson | undefined;
@@ -63,7 +63,7 @@ export interface V2WatchLog {
   readonly key: string;
   readonly recursive: boolean;
   readonly stream: boolean;
-  /** `waitIndex`; 0 for the next change. */
+  /** The request's `waitIndex`, or 0 to wait for the next change. */
   readonly since: number;
   readonly calledAt: number;
   /** The response's `X-Etcd-Index`; undefined until the headers have arrived. */
@@ -85,9 +85,9 @@ export interface V2Sample {
   readonly index: number;
   readonly term: number;
   readonly leads: boolean;
-  /** How often its process has resumed after a pause. */
+  /** The number of times that the member's process has resumed after a pause. */
   readonly resumeCount: number;
-  /** How far its wall clock is ahead of simulated time. */
+  /** How far the member's wall clock is ahead of simulated time. */
   readonly offsetMs: number;
 }
 
@@ -101,7 +101,7 @@ export interface V2StoredNode {
   readonly Children: Readonly<Record<string, V2StoredNode>> | null;
 }
 
-/** A whole tree with its history. */
+/** A copy of one member's whole v2 tree and event history at one moment. */
 export interface V2Dump {
   readonly at: number;
   readonly ms: number;
@@ -124,6 +124,6 @@ export interface V2History {
   readonly watches: V2WatchLog[];
   readonly samples: V2Sample[];
   readonly dumps: V2Dump[];
-  /** Set if writes do not pass through the leader. Only those that it serves itself then prove that it is running. */
+  /** Whether the cluster runs on a journal. Writes then bypass the leader, so only those that it serves prove that it is running. */
   readonly isOnJournal?: boolean;
 }

@@ -8,7 +8,7 @@ import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts
 /** The directory of client keys in the tree. */
 const namespace = "/1";
 
-/** An index that a client observed, and when. */
+/** A v2 index, and the time at which a client observed it. */
 interface Sighting {
   readonly at: number;
   readonly ms: number;
@@ -23,7 +23,7 @@ export class V2Log {
   /** The newest index that is known. */
   readonly last: number;
   readonly #observations: readonly Sighting[];
-  /** Highest index among the first n observations. */
+  /** The highest v2 index seen up to and including the observation at the same position in `#observations`. */
   readonly #highest: number[] = [];
   /** For each index, the first observation of it or a later one. */
   readonly #known: Sighting[] = [];
@@ -72,7 +72,7 @@ export class V2Log {
           this.complaints.push(`member ${host} at ${ms} ms: its history has ${at} in place of ${expected - 1}`);
         const known = texts.get(at);
         const raw = JSON.stringify(event);
-        // A member's copy is usually byte-identical to the previous member's.
+        // Skip the slow normalization if the event is byte-identical to the previous member's copy, as it usually is.
         if (known?.raw === raw) continue;
         const text = show(withoutTtl(event));
         if (known === undefined) this.events.set(at, ofClients(event));

@@ -29,7 +29,7 @@ const rootNode: ModelNode = { dir: true, value: "", created: 0, modified: 0, exp
 export class V2Model {
   readonly nodes = new Map<string, ModelNode>([["/", rootNode]]);
 
-  /** Returns the correct outcome of a request applied at this index. `expiration` is the one that it was assigned, if any. */
+  /** Returns the correct outcome of a request applied at this index. `expiration` is the expiry time that the server chose. */
   predict({ method, key, form }: V2Asked, { index, expiration }: { index: number; expiration: string }): Predicted {
     const compares = form["prevValue"] !== undefined || form["prevIndex"] !== undefined;
     const write: Write = { key, form, index, expiration };
@@ -48,7 +48,7 @@ export class V2Model {
     return { event: { action: "get", node: this.#listing(key, recursive) } };
   }
 
-  /** Returns the expected event for a node's expiry, and removes the node. */
+  /** Returns the expected event for a node's expiry. Does not change the model. */
   expire(key: string, index: number): Predicted {
     const node = this.nodes.get(key);
     if (node === undefined) return { failure: { code: 100, cause: key } };
@@ -68,7 +68,7 @@ export class V2Model {
     this.nodes.set(key, { dir, value, created, modified: kept, expiration });
   }
 
-  /** Every path at or below one, itself included. */
+  /** Returns the paths of the node `key` and of all its descendants. */
   pathsFrom(key: string): string[] {
     return [...this.nodes.keys()].filter((path) => path === key || isBelow(path, key));
   }
@@ -218,7 +218,7 @@ function withPrevious(event: V2EventJson, prevNode: V2NodeJson | undefined): V2E
   return prevNode === undefined ? event : { ...event, prevNode };
 }
 
-/** The path of a child. */
+/** Returns the path of the child `name` of the directory `key`. */
 export function below(key: string, name: string): string {
   return key === "/" ? `/${name}` : `${key}/${name}`;
 }
@@ -228,7 +228,7 @@ export function isBelow(path: string, directory: string): boolean {
   return path !== directory && path.startsWith(directory === "/" ? "/" : `${directory}/`);
 }
 
-/** The directory of a path. */
+/** Returns the parent directory of a path. */
 export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }

@@ -24,7 +24,7 @@ export const endsByOwnCalendar = applying((request, _store, life) =>
   request.method === syncMethod ? { ...request, time: BigInt(life.clock.wallMs()) * nanosPerMs } : request,
 );
 
-/** Shifts expirations by `byMs` in every process run after the first. */
+/** Returns a bug in which nodes expire `byMs` late once the member has restarted. */
 export function endsShifted(byMs: number) {
   return applying((request, _store, { number }) => {
     if (request.method !== syncMethod || number === 1) return request;

@@ -77,7 +77,7 @@ class V2Draw {
     return { ...this.#bare(what, this.#file()), value, compare, ttl: this.#ttl(4), noValueOnSuccess: this.oneIn(12) };
   }
 
-  /** A renewal of a TTL, mostly of a key that has one. */
+  /** Returns a request that refreshes the TTL of a random key. */
   #renewal(): V2CallSpec {
     const what = this.oneIn(4) ? "set" : "update";
     const compare = this.oneIn(4) ? this.pick(compares) : "none";

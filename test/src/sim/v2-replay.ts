@@ -29,7 +29,7 @@ export class V2Replay {
   readonly removed = new Map<number, readonly string[]>();
   readonly #parts: ReplayParts;
   readonly #model = new V2Model();
-  /** The writes that received their index in a response. */
+  /** The successful writes, keyed by the index of their response. */
   readonly #writers = new Map<number, V2Call[]>();
   /** Calls that changed nothing, keyed by the index of their response. */
   readonly #readers = new Map<number, V2Call[]>();

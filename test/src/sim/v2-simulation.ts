@@ -13,7 +13,7 @@ import { V2WatchClient } from "./v2-watch-client.ts";
 import type { World } from "./world.ts";
 
 const sampleEveryMs = 100;
-/** Histories hold a thousand events, so one is sampled this often to miss none. */
+/** The number of v2 indexes between two dumps of a member's event history. A history holds 1,000 events, so none is missed. */
 const dumpEveryIndexes = 300;
 /** How long a node may outlive its TTL in a healthy cluster. */
 const overdueMs = 2_000;
@@ -69,17 +69,17 @@ export class V2Simulation {
     }
   }
 
-  /** Reports that a host has started serving. */
+  /** Opens the v2 watches of a host that has started serving. */
   serving(index: number, life: Life): void {
     for (const { client, host } of this.#watches) if (host === index) client.open(life);
   }
 
-  /** Reports that a host's process has ended. */
+  /** Disconnects the v2 watches of a host whose process has ended. */
   ended(index: number): void {
     for (const { client, host } of this.#watches) if (host === index) client.drop();
   }
 
-  /** Reads all keys at every member, and dumps every member's tree. */
+  /** Sends a local and a quorum read of all keys to every member. */
   readEverything(): void {
     const read = { method: "GET", key: "/", form: { recursive: "true" } } as const;
     for (const [index, host] of this.#parts.hosts.entries()) {
@@ -94,7 +94,7 @@ export class V2Simulation {
     for (const index of this.#parts.hosts.keys()) this.#keep(this.#dump(index, calm));
   }
 
-  /** After a forced single-member restart, removes what the survivor lacks from the history. Returns violations for writes that it should have. */
+  /** After `--force-new-cluster`, removes from the history what the survivor lacks. Returns violations for wrongly lost writes. */
   forget(last: LastLife): string[] {
     const now = this.#dump(last.host, false);
     return now === undefined ? [] : forgetIndexes(this.history, last, now);
@@ -191,7 +191,7 @@ function stateOf({ v2 }: Member): StoredState {
   return JSON.parse(decoder.decode(v2.encodeSnapshot())) as StoredState;
 }
 
-/** A stored node and all below it. */
+/** Yields a stored node and all its descendants. */
 export function* nodesOf(node: V2StoredNode): Generator<V2StoredNode> {
   yield node;
   for (const child of Object.values(node.Children ?? {})) yield* nodesOf(child);

@@ -8,7 +8,7 @@ export interface V2CallSpec {
   readonly kind: "v2";
   readonly what: "set" | "create" | "createInOrder" | "update" | "delete" | "read";
   readonly key: string;
-  /** Unique to the step; empty for directories, deletes, renewals and reads. */
+  /** The value to write, which is unique to the step. Empty for directories, deletes, refreshes and reads. */
   readonly value: string;
   readonly compare: V2Compare;
   readonly dir: boolean;
@@ -25,7 +25,7 @@ export interface V2WatchSpec {
   readonly key: string;
   readonly recursive: boolean;
   readonly stream: boolean;
-  /** The number of indexes before the newest one seen; undefined waits for the next change. */
+  /** The `waitIndex`, as a distance back from the newest index that clients have seen. Undefined waits for the next change. */
   readonly back: number | undefined;
 }
 

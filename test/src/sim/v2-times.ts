@@ -12,7 +12,7 @@ import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
 import { isLogged } from "./v2-log.ts";
 import type { V2Model } from "./v2-model.ts";
 
-/** Samples of wall clocks are rounded to whole milliseconds. */
+/** The tolerance in time comparisons, because samples of wall clocks are rounded to whole milliseconds. */
 const roundingMs = 2;
 /** How long a leader may take to propose an expiry that is due: half an election timeout. */
 const proposeMs = 500;
@@ -26,7 +26,7 @@ interface Reign {
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
-  /** The logged calls that got their response within the period, in the order in which they were made. */
+  /** The writes and quorum reads that were sent and completed within the period, in the order in which they were sent. */
   readonly calls: V2Call[];
 }
 
@@ -37,7 +37,7 @@ export class V2Times {
   readonly #reigns: Reign[] = [];
   readonly #reignOf = new Map<V2Call, Reign>();
   readonly #samples: readonly V2Sample[];
-  /** When each expiring node's expiration was first observed. Its request may have reached the log late. */
+  /** Maps a key and its expiration to the time at which they were first observed. For a slow write, that is after the expiration. */
   readonly #givenMs = new Map<string, number>();
   /** The samples at which some wall clock was further ahead than before. */
   readonly #ahead: { readonly ms: number; readonly offsetMs: number }[] = [];
@@ -74,7 +74,7 @@ export class V2Times {
     }
   }
 
-  /** Checks that no logged call finds a node whose expiry a leader should have proposed long before. */
+  /** Checks that no write or quorum read finds a node whose expiry a leader should have proposed long before. */
   checkPresent(model: V2Model, call: V2Call): void {
     const reign = this.#reignOf.get(call);
     if (reign === undefined) return;

@@ -66,7 +66,7 @@ export class V2WatchClient {
     life.clock.enter(() => void this.#run(log, life, abort));
   }
 
-  /** Handles the end of the process that it was connected to. */
+  /** Disconnects the client after the server process has ended. */
   drop(): void {
     this.#life = undefined;
   }

@@ -11,7 +11,7 @@ import type { WatchSpec } from "./step.ts";
 import type { World } from "./world.ts";
 
 const pauseMs = 40;
-/** The delay before it retries a rejected watch. Learners reject all watches. */
+/** The delay before the client retries a rejected watch. Learners reject all watches. */
 const retryMs = 200;
 
 /** Settings and dependencies of a client that watches. */
@@ -40,7 +40,7 @@ export class WatchClient {
     this.#next = parts.from;
   }
 
-  /** First revision not seen yet. */
+  /** The first revision that the client has not yet received. */
   get next(): number {
     return this.#next;
   }
@@ -63,13 +63,13 @@ export class WatchClient {
     });
   }
 
-  /** Restarts the watch, if its host is serving, from no later than after `revision`, because later revisions were lost. */
+  /** Moves the watch back to at most `revision + 1`, because later revisions were lost, and reopens it if its host is serving. */
   rewind(revision: number): void {
     this.#next = Math.min(this.#next, revision + 1);
     if (this.#life !== undefined) this.open(this.#life);
   }
 
-  /** Handles the end of the process that it was connected to. */
+  /** Disconnects the client, for example after the server process has ended. */
   drop(): void {
     this.#life = undefined;
     this.#stream = undefined;

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runProgram } from "../harness/index.ts";
 
-/** The bounds of one search, which the model describes. */
+/** The parameters of one Spin search. `witness.pml` documents each of them. */
 interface Search {
   readonly nodes: number;
   readonly voters: number;
@@ -16,7 +16,7 @@ interface Search {
   readonly changes: number;
   readonly late: boolean;
   readonly disaster?: "RECOVERY" | "DATA_LOSS" | "REVERT";
-  /** The name of a seeded error. */
+  /** The name of a deliberate protocol bug to enable in the model. The search must then find a violation. */
   readonly error?: string;
   /** Whether the search is among the few that `--quick` runs. */
   readonly isQuick?: boolean;
@@ -97,10 +97,10 @@ async function verify(search: Search): Promise<string> {
   try {
     copyFileSync(model, join(cwd, "witness.pml"));
     await run("spin", [...definitionsOf(search), "-a", "witness.pml"]);
-    // Optimizing takes longer than a quick search.
+    // Compile short searches without optimization, which would take longer than the search itself.
     const level = search.isQuick === true || search.error !== undefined ? "-O0" : "-O1";
     await run("cc", [level, "-w", "-DSAFETY", "-DNOREDUCE", `-DMEMLIM=${memoryMibMax}`, "-o", "pan", "pan.c"]);
-    // A state in which the bounds allow no step is no error (-E).
+    // With -E, Spin does not report a deadlock when the search bounds leave no step to take.
     return await run(join(cwd, "pan"), ["-E", "-n", "-w24"]);
   } finally {
     rmSync(cwd, { recursive: true, force: true });

@@ -1,9 +1,9 @@
-/** A partition of members and witness. Numbers enumerate all of them: one bit for each link. */
+/** Network partitions among the members and the witness. Each is identified by a bit mask with one bit per link. */
 
-/** The links that are cut. */
+/** The links that one partition cuts, between hosts and to the witness. */
 export interface WitnessPartition {
   readonly hosts: number;
-  /** Both directions of each link between two hosts. */
+  /** The cut links between hosts, as `[from, to]` pairs. Each link is listed in both directions. */
   readonly links: readonly (readonly [number, number])[];
   /** The hosts that do not reach the witness. */
   readonly cutOff: readonly number[];
@@ -30,7 +30,7 @@ export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolea
   return false;
 }
 
-/** Returns whether a leader keeps a follower, but would need the witness and does not reach it. It waits before it steps down. */
+/** Returns whether the leader reaches a follower and exactly half of the hosts, but not the witness. It then delays stepping down. */
 export function waitsForWitness({ hosts, links, cutOff }: WitnessPartition, leader: number): boolean {
   const reached = hosts - links.filter(([from]) => from === leader).length;
   return reached > 1 && 2 * reached === hosts && cutOff.includes(leader);

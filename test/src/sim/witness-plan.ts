@@ -1,5 +1,5 @@
 /**
- * The steps that a schedule with a witness adds: partitions of members and witness, a bad network to it, the operator's changes, and a
+ * The steps that a schedule with a witness adds: partitions, loss and delay on the links to the witness, the operator's changes, and a
  * bystander's lock.
  */
 import { SeededRandom } from "@etcd-ts/server/testing";
@@ -22,7 +22,7 @@ export function witnessHosts(seed: number): number {
   return seed % 3 === 0 ? 4 : 2;
 }
 
-/** Draws the steps. The first partition follows from `seed / 3`, so 3,072 consecutive seeds cut every set of links of both sizes. */
+/** Generates the witness steps. `seed / 3` selects the first partition, so 3,072 consecutive seeds cover all possible partitions. */
 export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: number; durationMs: number }): Drawn[] {
   const random = new SeededRandom(seed * 7 + 9_000_000);
   const pick = <T>(from: readonly T[]) => from[random.below(from.length)]!;
@@ -43,7 +43,7 @@ export function drawWitness({ seed, hosts, durationMs }: { seed: number; hosts: 
   return [...drawn, ...holdLock(hosts, durationMs)];
 }
 
-/** Takes a lock before the first partition, and renews it at every member: a deposed leader must promise no more time. */
+/** Returns steps that take a lock and keep renewing its lease at every member, to check that a deposed leader does not renew it. */
 function holdLock(hosts: number, durationMs: number): Drawn[] {
   const { lease, ttl, grantMs, renewalMs } = lock;
   const drawn: Drawn[] = [

@@ -12,7 +12,7 @@ const latencyMs = 25;
 const bootstrapRetryMs = 100;
 const conflictsMax = 8;
 
-/** The simulation around the witness. */
+/** The parts of the simulation that `WitnessSimulation` uses. */
 export interface WitnessSimulationParts {
   readonly world: World;
   readonly seed: number;
@@ -40,11 +40,11 @@ export class WitnessSimulation {
     return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
   }
 
-  /** Returns the mutation with which a host's members use this witness, and set it as `--witness-url` does. */
+  /** Extends `mutation` so that a host's member connects to this witness at each start, and configures it as `--witness-url` does. */
   connecting(index: number, mutation: Mutation | undefined): Mutation {
     const member: Mutation["member"] = (started, life) => {
       started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
-      // A forced start replaces entries that others may have committed.
+      // Forget the applied entries, because `--force-new-cluster` replaces entries that other members may have committed.
       if (started.options.forceNewCluster === true) this.#applied.clear();
       started.events.entriesApplied.subscribe((entries) => {
         for (const entry of entries) this.#checkApplied(entry);
@@ -104,7 +104,7 @@ export class WitnessSimulation {
     throw new Error("too many conflicts");
   }
 
-  /** Runs something at the witness. Half of the lost calls fail at once, and the others never end. */
+  /** Calls `run` at the witness over the simulated network. Half of the lost calls reject at once, and the others never settle. */
   #call<Result>({ index, life }: { index: number; life: Life }, run: () => Result): Promise<Result> {
     const { clock } = this.#parts.world;
     return new Promise((resolve, reject) => {

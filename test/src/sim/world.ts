@@ -7,9 +7,9 @@ import { FakeClock } from "@etcd-ts/server/testing";
 import { Excuses } from "./excuses.ts";
 import type { Pulse } from "./pulse.ts";
 
-/** More turns than this without advancing time indicate an infinite loop. */
+/** Maximum number of event loop turns at one simulated time. More indicate an infinite loop. */
 const turnsMax = 10_000;
-/** More events than this per simulated second indicate an infinite loop. A busy cluster of seven has a few thousand. */
+/** Maximum number of events per simulated second. More indicate an infinite loop; a busy cluster of seven has a few thousand. */
 const eventsPerSecondMax = 200_000;
 
 const immediatesAtOnce = 64;
@@ -28,7 +28,7 @@ export class World {
   /** The start of the simulated second in which events are counted, and the event count at that time. */
   #second = { fromMs: 0, before: 0 };
 
-  /** `pulse` beats with each event. */
+  /** If given, `pulse` is updated before each event, so that a supervisor can detect a hang. */
   constructor(pulse?: Pulse) {
     this.#pulse = pulse;
   }

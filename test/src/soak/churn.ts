@@ -61,7 +61,7 @@ async function withClient(round: Round, use: (client: EtcdClient, number: number
 }
 
 async function churnWatch(client: EtcdClient, number: number): Promise<void> {
-  // Large enough to fill several WAL segments in an hour.
+  // The 64 KiB values are large enough to fill several WAL segments in an hour.
   const key = `watched/${number}`;
   const value = randomBytes(32 * 1024).toString("hex");
   const watcher = client.watch({ prefix: key });

@@ -11,7 +11,7 @@ export interface Trend {
   readonly isLevel: boolean;
 }
 
-/** Judges evenly spaced samples. Growth of up to `noise`, in their unit, is tolerated. Too few samples are never level. */
+/** Returns whether evenly spaced samples have leveled off. Growth of up to `noise` is tolerated. Too few samples count as not level. */
 export function trendOf(samples: readonly number[], noise: number): Trend {
   const third = Math.floor(samples.length / 3);
   const middle = meanOf(samples.slice(-2 * third, -third));

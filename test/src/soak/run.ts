@@ -22,7 +22,7 @@ import { trendOf } from "./leveling.ts";
 
 const mebibyte = 1024 * 1024;
 const sampleIntervalMs = 5_000;
-/** A member's memory grows for about 3,000 rounds. At this rate, they are over in the first third of an hour. */
+/** The default number of rounds of each kind per second. Memory grows for about 3,000 rounds: under 20 minutes at this rate. */
 const usualRate = 3;
 const maxWals = 2;
 const failuresShown = 20;
@@ -82,7 +82,7 @@ async function startCluster(cluster: ProcessCluster, dir: string): Promise<strin
       "--bcrypt-cost",
       "4",
     ],
-    // A busy machine must not cause an election, which fails the writes in flight.
+    // Use a long election timeout, so that a busy machine does not cause an election, which would fail the writes in flight.
     ...["--election-timeout", "5000"],
   ];
   await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags: flagsOf(member) })));

@@ -5,7 +5,7 @@
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";
 
-/** A comment with its place and text, markers included. */
+/** A comment's offset in its file, and its text including the comment markers. */
 export interface Comment {
   readonly offset: number;
   readonly text: string;
@@ -13,7 +13,7 @@ export interface Comment {
 
 const reminder = new RegExp(`\\b(${["TO" + "DO", "FIX" + "ME", "XX" + "X", "HA" + "CK"].join("|")})\\b`);
 
-/** Every comment of a file, in order, each once. */
+/** Returns all comments of a file in source order, without duplicates. */
 export function commentsOf(source: Source): Comment[] {
   const found = new Map<number, Comment>();
   const add = (ranges: readonly ts.CommentRange[] | undefined): void => {

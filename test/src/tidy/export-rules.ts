@@ -1,5 +1,5 @@
 /**
- * Exports: named ones only, and documented. The share of documented exports is measured over each workspace; single
+ * Requires exports to be named and documented. The share of documented exports is measured over each workspace; single
  * gaps are allowed until the share falls below the minimum, so that a trivial constant needs no comment.
  */
 import ts from "typescript";
@@ -31,7 +31,7 @@ function hasModifier(node: ts.Node, kind: ts.SyntaxKind): boolean {
   return ts.canHaveModifiers(node) && (ts.getModifiers(node) ?? []).some((modifier) => modifier.kind === kind);
 }
 
-/** Every symbol that a file declares and exports; re-exports belong to the file that declares them. */
+/** Returns the symbols that a file both declares and exports. Re-exports are not included. */
 export function exportedSymbols(source: Source): ExportedSymbol[] {
   const later = new Set<string>();
   for (const statement of source.tree.statements) {
@@ -72,19 +72,19 @@ function namesOf(statement: ts.Statement): string[] {
   return isNamed && statement.name !== undefined ? [statement.name.text] : [];
 }
 
-/** The comment at the top of a file documents the export that the file is named after. */
+/** Returns whether the file is named after this export and opens with a doc comment, which then counts as the export's comment. */
 function isMainExport(source: Source, { name }: ExportedSymbol): boolean {
   const stem = (source.path.split("/").pop() ?? "").replace(/\..*$/, "");
   return name.toLowerCase() === stem.replaceAll("-", "") && /^(#!.*\n)?\s*\/\*\*/.test(source.text);
 }
 
-/** A type derived from the constant of the same name shares its comment: `export type Role = … typeof Role …`. */
+/** Returns whether an export is a type alias that uses `typeof`. It shares the comment of the constant that it is derived from. */
 function isDerivedType(source: Source, symbol: ExportedSymbol): boolean {
   const statement = source.tree.statements.find((node) => node.getStart(source.tree) === symbol.offset);
   return statement !== undefined && ts.isTypeAliasDeclaration(statement) && /\btypeof\b/.test(statement.type.getText());
 }
 
-/** Undocumented exports of every workspace whose documented share is below the bound, with that share. */
+/** Returns a finding for each undocumented export of every workspace whose documented share is below `documentedShareMin`. */
 export function documentationFindings(sources: readonly Source[]): Finding[] {
   const byWorkspace = new Map<string, Source[]>();
   for (const source of sources) {

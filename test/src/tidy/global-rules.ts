@@ -97,7 +97,7 @@ function declaredNames(source: Source): Set<string> {
   return names;
 }
 
-/** False where an identifier is only the name of a member: `x.process`, `{ process: 1 }`, `process(): void`. */
+/** Returns whether an identifier refers to a binding. False for a property name, as in `x.process` or `{ process: 1 }`. */
 function isReference(node: ts.Identifier): boolean {
   const { parent } = node;
   if (ts.isPropertyAccessExpression(parent) || ts.isBindingElement(parent)) {

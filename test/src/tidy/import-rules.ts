@@ -1,5 +1,5 @@
 /**
- * The directions of imports: docs/architecture.md as code. Packages point only downward, the folders of `packages/server/src` too, one folder
+ * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower layers. One folder
  * reaches another only through its `index.ts`, and external modules (`node:*`, npm) are allowed only where listed. Tests and `testing/` folders may
  * also import their own level and more external modules, but never a higher level. Production code may not import them.
  */
@@ -31,7 +31,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   dashboard: ["data", "server", "client"],
 };
 
-/** Lowest first; a folder may import the levels before its own, never its own level or a later one. */
+/** The server's folders by level, lowest first. A folder may import only the folders of lower levels. */
 const serverLevels: readonly (readonly string[])[] = [
   ["lib"],
   ["ports"],
@@ -60,11 +60,11 @@ const serverLevels: readonly (readonly string[])[] = [
 /** Top folders of the server whose subfolders are modules of their own, each with an `index.ts`. */
 const serverGroups = new Set(["storage", "state", "features", "api"]);
 
-/** Every folder below `api/` may import `http`, and these one more folder. No other imports between them are allowed. */
+/** Maps a folder of `api/` to the sibling folders that it may import in addition to `http`. No other sibling imports are allowed. */
 const apiArrows: Readonly<Record<string, readonly string[]>> = { gateway: ["v3"], legacy: ["v2"] };
 const apiShared = "http";
 
-/** Run-time libraries and the only places for them; `""` is anywhere in the package. */
+/** Maps each run-time library to the server folders that may import it. `""` means any folder. */
 const libraries: Readonly<Record<string, readonly string[]>> = {
   lmdb: ["adapters"],
   "fs-native-extensions": ["adapters"],
@@ -105,7 +105,7 @@ export const importRule: Rule = (source) => {
   return findings;
 };
 
-/** Every module specifier in a file with its offset, types included. */
+/** Returns every module specifier in a file with its offset, including those of type-only imports. */
 export function importsOf(source: Source): { specifier: string; offset: number }[] {
   const found: { specifier: string; offset: number }[] = [];
   walkTree(source.tree, (node) => {
@@ -165,7 +165,7 @@ function judge(source: Source, place: Place, specifier: string): string | undefi
   return judgeOutside(source, place, specifier);
 }
 
-/** Tests, `testing/` folders and the tool workspaces may import more than production code. */
+/** Returns whether a file is a test, or is in a `testing/` folder or a tool workspace. Such files may import more than production code. */
 function isTooling(source: Source, place: Place): boolean {
   return isTest(source.path) || isTestMaterial(source.path) || !source.path.startsWith(`packages/${place.workspace}`);
 }
@@ -212,7 +212,7 @@ function judgeServerArrow(from: string, to: string): string | undefined {
   return levelOf(toArea) < levelOf(fromArea) ? undefined : `${from} may not import ${to}: arrows point downward only`;
 }
 
-/** Tests and fixtures follow the import rules of production code, but may also import a same-level folder that cannot import theirs. */
+/** Like `judgeServerArrow`, but for tests and fixtures, which may also import a same-level folder that cannot import theirs. */
 function judgeTestArrow(from: string, to: string): string | undefined {
   const refusal = judgeServerArrow(from, to);
   if (refusal === undefined) return undefined;
@@ -246,7 +246,7 @@ function judgePackage(source: Source, place: Place, specifier: string): string |
   return `package ${place.workspace} may not import ${name}`;
 }
 
-/** Adapters, the composition and tools may import a package's `/node` entry, its adapters to the platform. */
+/** Returns whether a file may import a package's `/node` entry. Only `adapters/`, `composition/`, tests and tools may. */
 function mayTouchNode(source: Source, place: Place): boolean {
   return isBelow(source.path, "adapters") || place.folders[0] === "composition" || isTooling(source, place);
 }

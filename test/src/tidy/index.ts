@@ -1,2 +1,2 @@
-/** Reading the repository, for the other tests that check its files. */
+/** Helpers that read the repository, for tests in other folders that check its files. */
 export { readText, repositoryRoot, trackedPaths } from "./workspace.ts";

@@ -1,6 +1,6 @@
 /**
- * Names of files and folders: kebab-case, after the main export, and never a catch-all name
- * ("utils", "helpers", "common"). Names of constants: `camelCase`, whatever they hold, units and bounds last.
+ * Naming rules. File and folder names must be kebab-case, and never a catch-all name
+ * ("utils", "helpers", "common"). Top-level constants must be `camelCase`.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, type Rule, type Source } from "./source.ts";
@@ -9,7 +9,7 @@ const kebabFolder = /^[a-z0-9]+(-[a-z0-9]+)*$/;
 const kebabFile = /^[a-z0-9]+(-[a-z0-9]+)*(\.property\.test|\.test|\.gen)?\.(tsx?|mjs)$/;
 const drawers = new Set(["util", "utils", "helper", "helpers", "common", "misc", "shared", "stuff"]);
 
-/** Checks each part of a path. */
+/** Requires kebab-case for a file and its folders, and rejects catch-all names such as `utils`. */
 export const fileNameRule: Rule = ({ path }) => {
   const parts = path.split("/");
   const file = parts.pop() ?? "";

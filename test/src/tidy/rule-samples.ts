@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseSource, type Rule } from "./source.ts";
 
-/** One file and the findings expected for it, as `line message-start`; none when the sample is fine. */
+/** An in-memory file and its expected findings. Each is a line number followed by the start of the message. */
 export interface Sample {
   readonly name: string;
   readonly path: string;
@@ -14,7 +14,7 @@ export interface Sample {
   readonly expected: readonly string[];
 }
 
-/** Declares one test per sample; the name reads as a specification of the rule. */
+/** Declares one test per sample, titled with `label` and the sample's name, which compares the rule's findings with `expected`. */
 export function testSamples(label: string, rule: Rule, samples: readonly Sample[]): void {
   for (const { name, path, text, expected } of samples) {
     test(`${label} ${name}`, () => {

@@ -1,7 +1,7 @@
 /**
  * Size limits: a function has at most 70 lines, and a file at most 500. Generated files are exempt; so are tables,
- * that is files whose lines are mostly one literal. In tests the bound of 150 lines is for a `describe` body, and a
- * single test keeps the 70 lines.
+ * that is files whose lines are mostly one literal. In tests, a `describe` body may have up to 150 lines, but a
+ * single test is still limited to 70.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, lineOf, type Rule, type Source, walkTree } from "./source.ts";
@@ -15,7 +15,7 @@ export const fileLinesMax = 500;
 /** A file counts as a table if at least this share of its lines is inside literals. */
 const tableShare = 0.8;
 
-/** Checks every function of a file against its bound. */
+/** Reports each function that is longer than `functionLinesMax`, or than `suiteLinesMax` for a `describe` body. */
 export const functionSizeRule: Rule = (source) => {
   if (isGenerated(source.path)) return [];
   const findings: Finding[] = [];

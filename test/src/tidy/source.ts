@@ -29,7 +29,7 @@ export function parseSource(path: string, text: string): Source {
   return { path, text, tree: ts.createSourceFile(path, text, ts.ScriptTarget.ES2023, true, kind) };
 }
 
-/** Line of a character offset, counted from 1. */
+/** Returns the 1-based line number of a character offset. */
 export function lineOf(source: Source, offset: number): number {
   return source.tree.getLineAndCharacterOfPosition(offset).line + 1;
 }
@@ -55,12 +55,12 @@ export function isTest(path: string): boolean {
   return path.endsWith(".test.ts");
 }
 
-/** True below a `generated/` folder. */
+/** Returns whether a path is inside a `generated/` folder. */
 export function isGenerated(path: string): boolean {
   return path.includes("/generated/");
 }
 
-/** True below a folder of that name. */
+/** Returns whether a path is inside a folder named `folder`, at any depth. */
 export function isBelow(path: string, folder: string): boolean {
   return path.split("/").slice(0, -1).includes(folder);
 }

@@ -29,7 +29,7 @@ export function trackedPaths(): string[] {
   return found.sort();
 }
 
-/** The text of a file, or undefined for one that is not text. */
+/** Returns the text of a file, or undefined if its extension marks it as binary. */
 export function readText(path: string): string | undefined {
   return binaryEndings.test(path) ? undefined : readFileSync(join(repositoryRoot, path), "utf8");
 }

@@ -17,7 +17,7 @@ interface Hashed {
   readonly hash: number;
 }
 
-/** Throws unless the archive stays one encrypted, unbroken timeline, and it and the replica end with the cluster's data. */
+/** Checks that the archive stays one encrypted, unbroken timeline during an upgrade, and that archive and replica match the cluster. */
 export async function checkArchiveUpgrade(release: Release): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const source = { url: `file://${folder}/archive`, keyFile: join(folder, "key") };

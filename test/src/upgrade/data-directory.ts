@@ -18,7 +18,7 @@ interface Session {
   readonly hasAuth: boolean;
 }
 
-/** Throws unless data from the release, stopped by `signal`, survives two starts of the working tree and a rollback attempt between. */
+/** Writes data with a release, stops it with `signal`, and checks that the data is unchanged after each of two starts of the new build. */
 export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "SIGKILL"): Promise<string> {
   const dataDir = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
   const [clientPort = 0, peerPort = 0] = await freePorts(2);
@@ -46,7 +46,7 @@ export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "
     for (const start of ["first", "second"]) {
       if (start === "second" && release.isStoreMigrated) await during(release.root, expectRefusal);
       await during(workingTree, async (session) => {
-        // `/health` fails while the alarm is raised.
+        // Wait for a request to succeed, because `/health` fails while the NOSPACE alarm from `fill` is raised.
         await eventually("it serves", () =>
           release.hasAuth ? logIn(session) : session.client.call("KV.Range", lastKey),
         );
@@ -61,7 +61,7 @@ export async function checkDataDirectory(release: Release, signal: "SIGTERM" | "
   }
 }
 
-/** The release cannot read a migrated store: it must exit, and not serve an empty or stale one. */
+/** Asserts that the old release exits with code 1 on a migrated store, instead of serving empty or stale data. */
 async function expectRefusal({ server }: Session): Promise<void> {
   await eventually("the release refuses the migrated directory", async () => !server.alive || undefined);
   assert.deepEqual(await server.exited, { code: 1, signal: null });

@@ -24,7 +24,7 @@ export async function exportsOf(root: string): Promise<Surface> {
       const entry = manifest.name + subpath.slice(1);
       names.push(entry);
       if (typeof target === "string") continue;
-      // The proxy of 0.2.0 declared an entry point that it did not have.
+      // Skip an entry point whose file is missing, as one is in the proxy package of etcd-ts 0.2.0.
       if (!existsSync(join(folder, target.default))) continue;
 
       // The server's classes are not a public API (ADR 0025), so their members may change.
@@ -38,7 +38,7 @@ export async function exportsOf(root: string): Promise<Surface> {
   return names;
 }
 
-/** The first release had these libraries as workspace packages only. */
+/** The entry points to assume for the first release, which had no `exports` and offered these libraries only as workspace packages. */
 const firstReleaseEntries = Object.fromEntries(
   ["raft", "wire", "proto"].map((name) => [`./${name}`, { default: `packages/${name}/dist/index.js` }]),
 );

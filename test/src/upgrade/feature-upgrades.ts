@@ -7,7 +7,7 @@ import { type Release, upgraded } from "./releases.ts";
 import { catchUpBySnapshot, checkRollingUpgrade, logIn, type Stage, serveUnder } from "./rolling-upgrade.ts";
 import { rootPassword } from "./v2-requests.ts";
 
-/** Throws unless members that bootstrapped with `--join` keep their IDs, and then admit and promote a member of the release. */
+/** Throws unless members that bootstrapped with `--join` keep their IDs, and once upgraded, admit and promote an old-release member. */
 export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<string> {
   const tokenFile = join(dir, "join-token");
   writeFileSync(tokenFile, "join-token-of-the-upgrade-suite\n");
@@ -27,7 +27,7 @@ export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<
   });
 }
 
-/** Throws unless each release can continue alone from the witness record that the other one wrote. */
+/** Upgrades two members with a witness, and checks that the old and new builds can each serve alone with the other's witness record. */
 export function checkWitnessUpgrade(release: Release, { dir }: Resources): Promise<string> {
   return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade: upgradePair });
 }
@@ -72,7 +72,7 @@ async function expectWitnessReady({ endpoint }: ClusterMember): Promise<void> {
   });
 }
 
-/** Runs the members on the Node binary in `ETCD_TS_NODE_LTS`, or on this one. Throws unless both builds run two I/O threads. */
+/** Upgrades members with `--io-threads 2`, and checks that both builds run the threads. Uses the Node in `ETCD_TS_NODE_LTS`, if set. */
 export async function checkThreadsUpgrade(release: Release): Promise<string> {
   const node = process.env["ETCD_TS_NODE_LTS"] || process.execPath;
   const { stdout } = await runProgram(node, ["--print", "process.versions.node"]);

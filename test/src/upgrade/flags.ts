@@ -15,7 +15,7 @@ const commandsMax = 1_000;
 export const checkFlags = surfaceCheck("flags and commands", flagsOf);
 
 async function flagsOf(root: string): Promise<Surface> {
-  // The first release had the server alone.
+  // The first release had only the `etcd` command.
   const commands = new Set(existsSync(join(root, "bin/etcdctl")) ? topCommands : ["etcd"]);
   const offered: string[] = [];
 

@@ -6,7 +6,7 @@ import { type Release, workingTree } from "./releases.ts";
 import { compareMembers, enableAuth, logIn } from "./rolling-upgrade.ts";
 import { WriteLoad } from "./write-load.ts";
 
-/** Checkpoints are frequent, so that each release starts from one that the other wrote. */
+/** The flags of every server. They make checkpoints frequent, so that the new build starts from a checkpoint that the old one wrote. */
 const flags = [
   "--snapshot-count=40",
   "--snapshot-catchup-entries=10",

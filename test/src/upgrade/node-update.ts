@@ -1,4 +1,4 @@
-/** Runs one installation under another patch release of Node, then under this one: no file from the first run may break the second. */
+/** Runs one installation under another Node release, then under the current one. No file from the first run may break the second. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from "node:fs";

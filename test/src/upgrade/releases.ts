@@ -29,7 +29,7 @@ export const workingTree: string = fileURLToPath(new URL("../../..", import.meta
 /** Where builds and downloads are cached between runs. */
 export const cacheDir: string = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts");
 
-/** The first two releases can exit with this message whenever they have installed a snapshot. */
+/** The message of a known crash: the first two releases can exit with it after they have installed a snapshot. */
 const knownCrash = "No transaction to renew";
 
 /** Every released commit, oldest first; add a row for each release. */
@@ -55,9 +55,9 @@ export const upgraded: Build = { root: workingTree };
 /** A released commit that has been built. */
 export interface Release extends Build {
   readonly commit: string;
-  /** Whether it serves the v3 Auth service. */
+  /** Whether the release serves the v3 Auth service. */
   readonly hasAuth: boolean;
-  /** Whether the working tree converts its store to a format that it cannot read. */
+  /** Whether the working tree's build converts this release's store to a format that the release cannot read. */
   readonly isStoreMigrated: boolean;
 }
 
@@ -69,7 +69,7 @@ interface LockedPackage {
 
 /** Returns the build of a released commit, from the cache if it is there. Rejects when the commit is not in the history. */
 export async function buildRelease(released: Omit<Release, "root">): Promise<Release> {
-  // The build links to the working tree's node_modules, and b838e57 crashes on a compile cache of another Node release.
+  // Key the cache by lock file and Node version: builds link to our node_modules, and b838e57 crashes on another Node's compile cache.
   const lock = readFileSync(join(workingTree, "package-lock.json"));
   const key = createHash("sha256").update(workingTree).update(lock).update(process.version).digest("hex").slice(0, 12);
   const root = join(cacheDir, "releases", `${released.commit}-${key}`);
@@ -112,7 +112,7 @@ async function installDependencies(root: string): Promise<void> {
   linkMissing(join(workingTree, "node_modules"), join(root, "node_modules"));
 }
 
-/** Adds a symbolic link to `folder` for each entry of `source` that it lacks. */
+/** Creates a symbolic link in `folder` for each entry of `source` that `folder` lacks. */
 function linkMissing(source: string, folder: string): void {
   mkdirSync(folder, { recursive: true });
   for (const name of readdirSync(source)) {

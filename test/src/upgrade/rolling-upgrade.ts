@@ -36,7 +36,7 @@ export interface Stage {
 export interface Feature {
   readonly flags?: readonly string[];
   readonly cluster?: Pick<ClusterOptions, "bootstrapExpect" | "place">;
-  /** The number of members. Any other than three needs its own `upgrade`. */
+  /** The number of members, three by default. For any other size, `upgrade` must be set too. */
   readonly size?: number;
   readonly before?: (stage: Stage) => Promise<void>;
   readonly upgrade?: (stage: Stage) => Promise<void>;
@@ -117,7 +117,7 @@ async function upgradeThree(stage: Stage): Promise<void> {
   await serveUnder(stage, second);
   await serveUnder(stage, third);
 
-  // The last old member leads, and its store came from a snapshot of a new one.
+  // Upgrade the last old member. It is the leader, and its store came from an upgraded member's snapshot.
   await supervisor.stop(third);
   await supervisor.start(third, upgraded);
   await serveUnder(stage, third);
@@ -135,13 +135,13 @@ export async function serveUnder({ cluster, load, lease }: Stage, leader: Cluste
   }
 }
 
-/** Starts a stopped member when the others have truncated their logs past its last entry. */
+/** Advances the log until the others have truncated it, then starts a stopped member and checks that it is sent a snapshot. */
 export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, build: Build): Promise<void> {
   const { cluster, supervisor, load } = stage;
   const others = cluster.members.filter((other) => other !== member);
 
   await load.expectProgress();
-  // A member whose last snapshot of the v2 tree was slow postpones the next, by up to ten times the snapshot count.
+  // Append 12 times the snapshot count, because after a slow snapshot of the v2 tree a member postpones the next by up to 10 times.
   await appendEntries(others[0]!, 12 * snapshotCount);
   await load.expectProgress();
 
@@ -170,13 +170,13 @@ function statusOf({ name, client }: ClusterMember): Promise<Message> {
   return eventually(`${name} reports its status`, () => client.call("Maintenance.Status", {}));
 }
 
-/** Repeats a write that an election has interrupted. Resolves to undefined if an earlier attempt turns out to have taken effect. */
+/** Sends a write, and retries it after an outage. Resolves to undefined if an earlier attempt turns out to have taken effect. */
 async function callWithRetries({ name, client }: ClusterMember, method: string, request: Message): Promise<Message> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await client.call(method, request);
     } catch (error) {
-      // The second text is the response to an anonymous client once authentication is enabled.
+      // "user name is empty" means that an earlier AuthEnable succeeded, so this anonymous retry is rejected.
       if (attempt > 1 && /name already exists|user name is empty/.test(String(error))) return undefined;
       if (attempt === attemptsMax || !isOutage(error)) throw error;
       console.log(`        repeating ${method} at ${name}: ${String(error)}`);
@@ -216,7 +216,7 @@ export async function compareMembers({ cluster, load, lease }: Omit<Stage, "rele
   };
 
   await cluster.agreeOnKeys();
-  // Keys are still expiring, so the members are read until they are at the same index.
+  // v2 keys are still expiring, so retry until all members are at the same index.
   await eventually("all members have the same v2 tree, lease, roles and members", async () => {
     const [one, ...others] = await Promise.all(cluster.members.map(stateOf));
     for (const other of others) assert.deepEqual(other, one);

@@ -23,7 +23,7 @@ interface ReleaseCheck extends Omit<Check, "run"> {
   run(release: Release, resources: Resources): Promise<string>;
 }
 
-/** The long checks start first, so that the short ones run while they wait. */
+/** The checks to run against each release. Long ones come early, so that the short ones run concurrently with them. */
 const releaseChecks: readonly ReleaseCheck[] = [
   // These two load whole releases into this process, which would stall the clients of other checks.
   { name: "exports", isExclusive: true, run: checkExports },

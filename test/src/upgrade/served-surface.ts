@@ -48,7 +48,7 @@ function pathsIn(root: string): string[] {
   const literals = serverSourcesOf(root).flatMap((path) => [
     ...readFileSync(path, "utf8").matchAll(/"(\/[a-z][\w/.-]*)"/g),
   ]);
-  // Profiles and event streams would keep the request open.
+  // Skip profiles and event streams, which would keep the request open.
   return literals.map(([, path]) => path!).filter((path) => !/pprof|watch|changes/.test(path));
 }
 
@@ -82,8 +82,8 @@ async function implementedMethods(server: ServerProcess, methods: readonly { pat
 }
 
 /**
- * Throws when a metric of the release is gone. A scrape shows that a plain member still serves its metrics, with the same types. Names in
- * the sources add those of optional features, and of events that have not occurred.
+ * Throws when a metric of the release is gone. A scrape finds the metrics that a plain member serves, with their types. A search of
+ * the sources adds the metric names of optional features, and of events that have not occurred.
  */
 export const checkMetrics = surfaceCheck("served or named metrics", metricsOf);
 

@@ -7,7 +7,7 @@ import type { Build } from "./releases.ts";
 const crashesMax = 10;
 const startTimeoutMs = 60_000;
 
-/** Restarts a member after the known crash of its release, as a service manager would. Any other exit that it did not ask for is a failure. */
+/** Runs members, and restarts one after its release's `knownCrash`, as a service manager would. Other unrequested exits are failures. */
 export class Supervisor {
   /** The members that had the known crash, once per crash. */
   readonly crashes: ClusterMember[] = [];

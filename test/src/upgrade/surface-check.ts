@@ -16,7 +16,7 @@ export function expectKept(before: Surface, now: Surface): number {
   return offered.size;
 }
 
-/** Returns a check that throws when a name is gone, and otherwise counts them in `unit`. It reads the working tree only once. */
+/** Returns a check that throws if the working tree lacks a name that `read` finds in a release. Its summary is the count plus `unit`. */
 export function surfaceCheck(
   unit: string,
   read: (root: string) => Promise<Surface>,

@@ -5,13 +5,13 @@ import { type ClusterMember, eventually, isOutage, type Message } from "../harne
 import { requestV2 } from "./v2-requests.ts";
 
 const pauseMs = 50;
-/** A write that is forwarded during a leader change is dropped, so the timeout is short. It doubles with each failure, for slow machines. */
+/** The initial write timeout. It is short because a write forwarded during a leader change is dropped, and doubles after each failure. */
 const timeoutMsMin = 500;
 const timeoutMsMax = 8_000;
 const writesMax = 200_000;
 /** The causes with which `fetch` fails when a member is down, or exits during a request. */
 const connectionErrors: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
-/** The v2 API has one error code for all internal errors, so only the cause identifies an outage. */
+/** Matches the `cause` of a v2 error that indicates an outage. The error code cannot, because all internal errors share one. */
 const v2Outages = /^(etcdserver: (no leader|leader changed|server stopped|request timed out.*)|raft proposal dropped)$/;
 
 /** The number of a write, which names its key, and its timeout. */
@@ -30,7 +30,7 @@ interface V2Write {
 
 /** Writes through every member until it is stopped. A write may fail while a member restarts, but none may be rejected. */
 export class WriteLoad {
-  /** Writes that timed out, or found their member down or without a leader. */
+  /** The number of writes that timed out, or found their member down or without a leader. */
   outageCount = 0;
   readonly #members: readonly ClusterMember[];
   readonly #lease: string;

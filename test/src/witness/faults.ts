@@ -25,13 +25,13 @@ interface Store extends Pick<Destination, "url" | "start" | "stop"> {
 }
 
 interface Fault {
-  /** The status that some member reports during the fault. */
+  /** A pattern that `etcdctl witness status` must match at the leader during the fault. */
   readonly status: RegExp;
   begin(): unknown;
   end(): unknown;
 }
 
-/** Runs two members under kube-apiserver through every fault, or through two of them. */
+/** Injects each fault into a two-member cluster that backs kube-apiserver. With `isSample`, injects only the first two faults. */
 export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSample: boolean }): Promise<void> {
   const { dir, arena, print, isSample } = stage;
   await makeCa(dir, "ca");
@@ -156,7 +156,7 @@ async function openFolderStore({ dir, arena }: Stage): Promise<Store> {
   return { ...(await openFolder(dir)), place: (name) => arena.place(name) };
 }
 
-/** Each member reaches the server through a port on its own loopback, which its environment names. */
+/** Starts MinIO as the witness store. Each member reaches it through a proxy port on its own loopback, set in `AWS_ENDPOINT_URL_S3`. */
 async function openS3Store({ dir, arena }: Stage): Promise<Store> {
   const minio = await openMinio(dir);
   const place = async (name: string): Promise<Place> => {

@@ -7,7 +7,7 @@ import { eventually, freePorts, Program } from "../harness/index.ts";
 /** A server with one bucket. Its objects persist after `stop`. */
 export interface Minio {
   readonly port: number;
-  /** Returns the URL of a witness, through a proxy's port or directly. */
+  /** Returns an `s3://` witness URL whose endpoint is `port`, which is either MinIO's own port or a proxy's. */
   urlAt(port: number, prefix?: string): string;
   start(): Promise<void>;
   /** Kills the server, and waits for its exit. */

@@ -9,7 +9,7 @@ import { bin, type ClusterMember, eventually, type ProcessCluster, ServerProcess
 import { openMinio } from "./minio.ts";
 import { expectStatus, withCluster } from "./with-cluster.ts";
 
-/** MinIO meets the witness store's contract and is accepted. rclone, which ignores the conditions of writes, is refused. */
+/** Checks that MinIO meets the witness store's contract and is accepted, and that rclone, without conditional writes, is refused. */
 export async function runStores(dir: string): Promise<void> {
   const [minio, rclone] = await Promise.all([openMinio(dir), openS3(dir)]);
   try {
@@ -61,7 +61,7 @@ export async function runMistakes(dir: string): Promise<void> {
   });
 }
 
-/** A restored cluster gets a witness of its own, and a lost member is replaced. */
+/** Checks that a cluster restored from a backup has no witness, and that a lost member of the original cluster can be replaced. */
 export async function runBackup(dir: string): Promise<void> {
   const url = `file://${dir}/witness`;
   const archive = `file://${dir}/archive`;
@@ -91,7 +91,7 @@ export async function runBackup(dir: string): Promise<void> {
   });
 }
 
-/** Two members bootstrap with `--join`. The preferred leader loses its disk, rejoins by itself, and leads again. */
+/** Checks that in a pair bootstrapped with `--join`, the preferred leader rejoins by itself after losing its disk, and leads again. */
 export async function runJoin(dir: string): Promise<void> {
   mkdirSync(join(dir, "witness"));
   const flags = ["--witness-url", `file://${dir}/witness`];
@@ -120,7 +120,7 @@ export async function runJoin(dir: string): Promise<void> {
   });
 }
 
-/** A Go member that is added later is ignored until the witness is removed, and then prevents a new one. */
+/** Checks that an added Go etcd member is reported, becomes healthy once the witness is removed, and then makes `witness set` fail. */
 export async function runMixed(dir: string): Promise<void> {
   const url = `file://${dir}`;
   await withCluster({ count: 0, flags: ["--strict-reconfig-check=false"] }, async (cluster) => {

@@ -1,12 +1,12 @@
-/** Restarts a pair as an orchestrator does: SIGTERM to one member as soon as the other passes `/readyz`. */
+/** Restarts a two-member cluster as an orchestrator does: it sends SIGTERM to one member as soon as the other passes `/readyz`. */
 import assert from "node:assert/strict";
 import { type ClusterMember, eventually } from "../harness/index.ts";
 import { withCluster } from "./with-cluster.ts";
 
-/** Without a leadership transfer, writes pause for this long. A busy machine stays well below half of it. */
+/** The election timeout, for which writes would pause without a leadership transfer. Normal latency is well below half of it. */
 const electionMs = 5_000;
 
-/** No write on the remaining member fails or pauses, and the last member to restart survives a crash of the other. */
+/** Checks that no write fails or pauses during a rolling restart, and that the last member to restart survives a crash of the other. */
 export async function runRollingRestart(dir: string): Promise<string> {
   const flags = ["--witness-url", `file://${dir}`, "--election-timeout", String(electionMs)];
   const results: string[] = [];

@@ -8,12 +8,12 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import { type Host, intervalMs, type Reading, readingOf, Site, type Surroundings } from "./site.ts";
 
 const stepMs = 50;
-/** Microtask turns per step of the clock. */
+/** The number of microtask turns to await after each step of the clock, so that pending promises settle. */
 const hopsMax = 120;
-/** A member learns of a change from the leader, and stamps it, up to this much later than its client. */
+/** Maximum delay between the acknowledgement of a write and the time at which another member applies and timestamps it. */
 const slackMs = 3 * stepMs;
 
-/** A production cluster, the other sites that an operator has started, and their one archive. */
+/** A production cluster, the other sites that an operator has started, and the backup archive that they share. */
 export class OperatorWorld implements Surroundings {
   readonly clock = new FakeClock();
   readonly random: SeededRandom;
@@ -24,7 +24,7 @@ export class OperatorWorld implements Surroundings {
   readonly sites: Site[] = [];
   /** The number of healthy statuses that were checked. */
   readonly checked = { backups: 0, replicas: 0 };
-  /** All keys that the operator has ever made, newest first. None in a world without encryption. */
+  /** The IDs of all encryption keys that the operator has created, newest first. Empty if the run uses no encryption. */
   keys: readonly string[];
   production: Site;
 
@@ -47,7 +47,7 @@ export class OperatorWorld implements Surroundings {
     return items[this.random.below(Math.max(1, items.length))];
   }
 
-  /** Lets upload intervals pass. Each site is either idle or written to throughout. */
+  /** Advances the clock by a number of upload intervals. A random subset of the sites receives writes during that time. */
   async pass(intervals: number): Promise<void> {
     const busy = this.sites.filter(() => this.random.below(2) === 0);
     for (let leftMs = intervals * intervalMs; leftMs > 0; leftMs -= stepMs) {
@@ -56,13 +56,13 @@ export class OperatorWorld implements Surroundings {
     }
   }
 
-  /** Lets time pass without writes, until the condition holds or the intervals are over. Returns whether it holds. */
+  /** Advances the clock without writes until `condition` holds, for at most `intervals` upload intervals. Returns whether it holds. */
   async until(condition: () => boolean, intervals: number): Promise<boolean> {
     for (let leftMs = intervals * intervalMs; leftMs > 0 && !condition(); leftMs -= stepMs) await this.#step();
     return condition();
   }
 
-  /** Lets time pass until the work has finished. */
+  /** Advances the clock until `work` settles, and returns its result. */
   async finish<Result>(work: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const settle = () => {
@@ -73,7 +73,7 @@ export class OperatorWorld implements Surroundings {
     return await work;
   }
 
-  /** Records a violation for each status that is reported as healthy but is not. */
+  /** Records a violation for each backup or replica that wrongly reports itself healthy, and for each object that lacks encryption. */
   async check(): Promise<void> {
     const green = this.sites.flatMap((site) => site.hosts.filter(isGreen).map((host) => ({ site, host })));
     for (const { site, host } of green) await this.#checkBackup(site, host);

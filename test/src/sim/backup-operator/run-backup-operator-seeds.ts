@@ -7,7 +7,7 @@ export async function runBackupOperatorSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,
 ): Promise<number> {
-  // Every poll for a heartbeat ends in an error, and their stack traces are costly.
+  // Turn off stack traces for speed: every poll for a heartbeat creates an error, and capturing its stack is costly.
   if (seeds > 1) Error.stackTraceLimit = 0;
   const totals = { failed: 0, backups: 0, replicas: 0 };
   const excuses = new Excuses();

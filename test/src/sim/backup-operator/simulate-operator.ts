@@ -10,7 +10,7 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import { chooseProduction, operatorActions } from "./operator-actions.ts";
 import { isGreen, OperatorWorld } from "./operator-world.ts";
 
-/** The violations of one seed, the actions up to the first, and the number of healthy statuses that were checked. */
+/** The violations of one seed, the actions up to the first violation, and the number of healthy statuses that were checked. */
 export interface OperatorVerdict {
   readonly complaints: readonly string[];
   readonly actions: readonly string[];

@@ -20,7 +20,7 @@ import {
 import { bugReportingLogger, describeError, logHandlerErrors } from "../bugs.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
 
-/** The surroundings that all sites share. `complaints` collects the violations. */
+/** The simulated environment that all sites share. `complaints` collects the violations. */
 export interface Surroundings {
   readonly clock: FakeClock;
   readonly random: SeededRandom;
@@ -34,7 +34,7 @@ export interface Host {
   readonly name: string;
   disk: FakeDisk;
   store: MemoryDisk;
-  /** The IDs in its key files. */
+  /** The IDs of the backup encryption keys that the host is configured with. */
   keys: readonly string[];
   wallOffsetMs: number;
   isCutOffFromArchive: boolean;
@@ -52,7 +52,7 @@ export const intervalMs = 200;
 const text = (value: string) => new TextEncoder().encode(value);
 const key = text("k");
 
-/** Returns the current reading of a store. */
+/** Returns a store's current revision, and the value of the key that clients write. */
 export function readingOf({ store }: Pick<Member, "store">): Reading {
   const [kv] = (store.range(RangeRequest.create({ key })) as { kvs: Uint8Array[] }).kvs;
   return { revision: store.currentRevision, value: kv ? new TextDecoder().decode(KeyValue.decode(kv).value) : "" };
@@ -96,7 +96,7 @@ export class Site {
     return this.hosts.some(({ process }) => process !== undefined);
   }
 
-  /** Takes copies of another site's disks. */
+  /** Replaces the disks of this site's hosts with copies of another site's disks. */
   copy(other: Site): void {
     for (const [at, { disk, store }] of other.hosts.entries())
       Object.assign(this.hosts[at]!, { disk: disk.copy(), store: store.copy() });
@@ -174,7 +174,7 @@ export class Site {
     const { archive, random } = this.#world;
     const store = archive.connect();
     const travel = async () => {
-      // Most requests take no simulated time, which keeps a round shorter than a step of the clock.
+      // Most requests take no simulated time, so that a sequence of requests usually completes within one step of the clock.
       if (clock.isOver || random.below(8) === 0) await new Promise<void>((resolve) => clock.setTimer(1, resolve));
       if (host.isCutOffFromArchive) throw new ObjectStoreError("unavailable", "the destination is down");
     };

@@ -16,7 +16,7 @@ import { extensionKinds, type PeerRelease } from "@etcd-ts/server/testing";
 
 const requestTimeoutMs = 5_000;
 
-/** The listeners of one simulation, and its partition. */
+/** The shared state of the simulated network: the listening processes by URL, the current partition and the packet loss rate. */
 export class AddressNetwork {
   readonly ends = new Map<string, ProcessEnd>();
   /** The URLs on one side of the partition. */
@@ -45,7 +45,7 @@ export class AddressNetwork {
 export class ProcessEnd implements PeerNetwork {
   readonly url: string;
   self: PeerIdentity | undefined;
-  /** The routes that are served before the transport's. */
+  /** Handles a peer request before the transport does. Returns undefined to pass the request on to the transport. */
   routes: (request: PeerRequest) => Promise<PeerResponse> | undefined = () => undefined;
   readonly #network: AddressNetwork;
   readonly #clock: Clock;
@@ -60,7 +60,7 @@ export class ProcessEnd implements PeerNetwork {
     network.ends.set(url, this);
   }
 
-  /** Returns the transport for an identity. */
+  /** Sets the member's identity, and returns this object as its peer transport. */
   open(self: PeerIdentity): PeerNetwork {
     this.self = self;
     return this;
@@ -168,7 +168,7 @@ export class ProcessEnd implements PeerNetwork {
     return urls.find((url) => this.#network.ends.has(url)) ?? urls[0] ?? "";
   }
 
-  /** Returns the running member with this ID at the URL that this one knows for it. */
+  /** Returns the process of member `id` if this process can connect to it at its known peer URL, or else undefined. */
   #dialed(id: bigint): ProcessEnd | undefined {
     const to = this.#network.ends.get(this.#urlOf(id));
     if (to === undefined || to.#receiver === undefined || this.#receiver === undefined) return undefined;

@@ -24,7 +24,7 @@ import type { Excuse, Excuses } from "../excuses.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
 import { type AddressNetwork, ProcessEnd } from "./address-network.ts";
 
-/** The surroundings that all hosts share, and the events that they report. */
+/** The simulated environment that all hosts share, and the callbacks through which they report events. */
 export interface HostSurroundings {
   readonly clock: FakeClock;
   readonly random: SeededRandom;
@@ -34,12 +34,12 @@ export interface HostSurroundings {
   readonly mutation: ProcessMutation | undefined;
   optionsOf(host: JoiningHost): Partial<JoiningOptions>;
   log(host: JoiningHost, line: { readonly message: string; readonly fields: LogFields | undefined }): void;
-  /** The host is about to contact peers under this identity. */
+  /** Called when the host is about to contact its peers with the member and cluster IDs in `self`. */
   identified(host: JoiningHost, self: PeerIdentity): void;
   started(host: JoiningHost, member: Member): void;
 }
 
-/** The errors with which a start is meant to fail. */
+/** The errors with which a server deliberately refuses to start. */
 const refusals: readonly Excuse[] = [
   { name: "refused join", errorClass: Error, message: /refused the join request/ },
   { name: "no start on a copied data directory", errorClass: Error, message: /this data directory is a copy/ },
@@ -49,7 +49,7 @@ const refusals: readonly Excuse[] = [
 export class JoiningHost {
   readonly name: string;
   url: string;
-  /** Flags of this host alone. */
+  /** The options of this host, which override the options that all hosts share. */
   options: Partial<JoiningOptions> = {};
   disk: FakeDisk;
   /** The backends by member ID, which stand for the `store` folders on the disk. */
@@ -70,7 +70,7 @@ export class JoiningHost {
     return this.process?.member;
   }
 
-  /** The content of the stored join intent, or an empty string. */
+  /** The content of `member/join.json`, or an empty string if the file does not exist. */
   get intent(): string {
     try {
       return new TextDecoder().decode(this.disk.contents(`${memberPaths(baseOptions).member}/join.json`));

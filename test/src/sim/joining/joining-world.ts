@@ -17,7 +17,7 @@ import { AddressNetwork } from "./address-network.ts";
 import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
 
 const stepMs = 50;
-/** Microtask turns per step of the clock. */
+/** The number of microtask turns to await after each step of the clock, so that pending promises settle. */
 const hopsMax = 40;
 /** The time that a leader may take to notice that a member has failed. */
 const noticeMs = 4_000;
@@ -86,7 +86,7 @@ export class JoiningWorld implements HostSurroundings {
     return host;
   }
 
-  /** Returns one of the items, which must not be empty. */
+  /** Returns a random item. The array must not be empty. */
   pick<Item>(items: readonly Item[]): Item {
     return items[this.random.below(items.length)]!;
   }
@@ -138,7 +138,7 @@ export class JoiningWorld implements HostSurroundings {
     });
   }
 
-  /** Lets time pass until the condition holds or the time is over. Returns whether it holds. */
+  /** Advances the clock until `condition` holds, a violation is recorded, or `limitMs` has passed. Returns whether it holds. */
   async until(condition: () => boolean, limitMs: number): Promise<boolean> {
     for (let leftMs = limitMs; leftMs > 0 && this.complaints.length === 0 && !condition(); leftMs -= stepMs) {
       this.onStep();
@@ -149,7 +149,7 @@ export class JoiningWorld implements HostSurroundings {
     return condition();
   }
 
-  /** Lets this much time pass. */
+  /** Advances the simulated clock by `durationMs`. */
   async pass(durationMs: number): Promise<void> {
     await this.until(() => false, durationMs);
   }
@@ -207,7 +207,7 @@ export class JoiningWorld implements HostSurroundings {
     return link;
   }
 
-  /** Complains if a change loses a quorum or removes a live member, unless a fault was too recent to notice. */
+  /** Reports a violation if a membership change loses the quorum or removes a live member, unless a fault was too recent to notice. */
   #checkChange(leader: Member, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
     const sinceMs = this.clock.nowMs() - noticeMs;
     const isUp = (id: bigint) => id === leader.memberId || leader.cluster.connectionOf(id).isConnected;

@@ -138,7 +138,7 @@ async function converge(world: JoiningWorld): Promise<void> {
     if (String(host.process?.options.join?.urls) !== urls) host.kill();
   }
   world.onStep = () => supervise(world, 5);
-  // A request to leave stays in effect for some seconds.
+  // Wait until any request to leave has expired, which takes a few seconds.
   if (world.leaving.size > 0) await world.pass(7_000);
   await world.until(() => world.isConverged(), 10_000);
   if (!world.isConverged() && hasLostQuorum(world)) await recover(world);
@@ -156,13 +156,13 @@ async function converge(world: JoiningWorld): Promise<void> {
   }
 }
 
-/** Returns the member with the most entries. A removed member does not count, because it refuses a recovery. */
+/** Returns the member with the highest applied index. A removed member does not count, because it refuses a recovery. */
 function newest({ members }: JoiningWorld): Member | undefined {
   const current = members.filter(({ membership, memberId }) => !membership.isRemoved(memberId));
   return current.sort((left, right) => right.appliedIndex - left.appliedIndex)[0];
 }
 
-/** Returns whether the disks that are left hold no majority of the voters, while they hold some data. */
+/** Returns whether the quorum is permanently lost: some data survives, but at most half of the voters still have their disks. */
 function hasLostQuorum(world: JoiningWorld): boolean {
   const survivor = newest(world);
   if (survivor === undefined) return world.hosts.some(({ stores }) => stores.size > 0);
@@ -185,10 +185,10 @@ async function recover(world: JoiningWorld): Promise<void> {
     for (const each of world.hosts) each.wipe();
     return;
   }
-  // The survivor may have applied entries whose commit index it has not written yet.
+  // Give the survivor time to persist the commit index of the entries that it has applied.
   await world.pass(1_000);
   world.acknowledged = world.acknowledged.filter(({ index }) => index <= survivor.appliedIndex);
-  // The recovery discards the terms that the survivor has missed.
+  // Forget the recorded leaders, because the recovered cluster may reuse terms that the survivor has missed.
   world.leaders.clear();
   host.kill();
   await host.recover({ acceptsLoss: true });

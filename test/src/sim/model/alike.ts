@@ -3,12 +3,12 @@
  */
 import { show } from "./answers.ts";
 
-/** Whether `show` gives the same text for both. */
+/** Returns whether `show` formats both values as the same text. */
 export function isAlike(left: unknown, right: unknown): boolean {
   return isSame(left, right) || show(left) === show(right);
 }
 
-/** Returns whether two values are deeply equal, including their field order. If so, their texts are equal too. */
+/** Returns whether two values are deeply equal, including their field order. If so, `show` formats them identically. */
 function isSame(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (typeof left !== "object" || typeof right !== "object" || left === null || right === null) return false;

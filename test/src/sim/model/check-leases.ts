@@ -1,6 +1,6 @@
 /**
- * Checks leases. Unless revoked, none expires early, counted from its last acknowledged renewal and across crashes.
- * None that has ended is listed, renewed or attached to. Once renewals stop, all expire and their keys are deleted.
+ * Checks that no lease expires before its TTL has passed since its last acknowledged renewal, even across crashes.
+ * An expired or revoked lease cannot be listed, renewed or given keys. Once renewals stop, all leases expire and their keys are deleted.
  */
 import { textOf } from "../build-request.ts";
 import type { AnyCall, Call, History } from "../history.ts";
@@ -15,13 +15,13 @@ export interface LeaseFacts {
   readonly model: KeyModel;
   readonly authors: Authors;
   readonly timeline: Timeline;
-  /** Leases with at most this TTL must have expired by the end. */
+  /** The largest TTL for which a lease must have expired by the end of the schedule. */
   readonly shortTtlSeconds: number;
 }
 
-/** Seconds that a leader change may add to a lease's remaining TTL, rounded up, including the spreading of expiries. */
+/** Maximum number of seconds that a leader change adds to a lease's remaining TTL, including the delay that spreads out expiries. */
 const extensionSeconds = 2;
-/** A TimeToLive response may reflect a revision that clients first see up to this many observations after that response. */
+/** Maximum number of observations by which a TimeToLive response may precede the first observation of the revision it reflects. */
 const slackSightings = 50;
 
 /** Checks the lifecycle of every lease, and returns the violations. */
@@ -81,12 +81,12 @@ class LeaseCheck {
         `says ${response.ttl} of ${response.grantedTtl} s are left, expected at least ${leastSeconds}`,
       );
     }
-    // etcd does not guarantee any order.
+    // Sort the keys, because etcd returns them in no particular order.
     const keys = response.keys.map(textOf).sort().join();
     if (!this.#mayHold(call, keys)) this.#complain(call, `names keys ${keys}, which it did not hold at the time`);
   }
 
-  /** Returns whether the lease had these keys at some time during the call. They come from the leader, and the revision may not. */
+  /** Returns whether the lease had `keys` at some time during the call. Ignores the header's revision, which may be a follower's. */
   #mayHold({ calledAt, returnedAt, request }: Call<"timeToLive">, keys: string): boolean {
     const { model, timeline } = this.#facts;
     for (let revision = timeline.seenBefore(calledAt); revision <= model.latest; revision++) {
@@ -119,7 +119,7 @@ class LeaseCheck {
     }
   }
 
-  /** Checks that the lease of a successful put existed, and that one reported as not found did not expire early. */
+  /** Checks that the lease of a successful put existed, and that a lease reported as not found did not expire early. */
   #attach(call: Call<"put"> | Call<"txn">): void {
     if (errorOf(call) === "leaseNotFound" && call.kind === "put") {
       const lease = this.#lease(call.request.lease);
@@ -132,7 +132,7 @@ class LeaseCheck {
     if (lease.overBefore(call.calledAt)) this.#complain(call, "was done with a lease that was over");
   }
 
-  /** Checks that a lease that was seen to have ended did not end too early. */
+  /** Reports a violation if a lease was seen to be gone before its TTL had passed, unless a client may have revoked it. */
   #ended(id: bigint, seen: { at: number; ms: number; by: string }): void {
     const lease = this.#lease(id);
     if (lease.maybeRevokedBefore(seen.at)) return;

@@ -17,7 +17,7 @@ export interface ReadFacts {
   readonly compactions: Compactions;
 }
 
-/** Checks ranges, hashes, compactions and refusals. */
+/** Checks Range and HashKV responses, and errors for compacted or future revisions. Returns the violations. */
 export function checkReads(history: History, facts: ReadFacts): string[] {
   const complaints: string[] = [];
   for (const call of history.calls) {

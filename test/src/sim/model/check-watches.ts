@@ -15,7 +15,7 @@ export interface WatchFacts {
   readonly compactions: Compactions;
 }
 
-/** Checks every watch, the observer's too. */
+/** Checks every watch, including the observer's, and returns the violations. */
 export function checkWatches({ observer, watches }: History, facts: WatchFacts): string[] {
   return [observer, ...watches].flatMap((log) => {
     const complaints = new WatchCheck(log, facts).run();
@@ -27,7 +27,7 @@ class WatchCheck {
   readonly #log: WatchLog;
   readonly #facts: WatchFacts;
   readonly #complaints: string[] = [];
-  /** Every matching event below this revision has been received. */
+  /** The next revision that the watcher must receive. It has received every matching event of the earlier revisions. */
   #position = 0;
   /** Expected events that a later event of the same key and revision superseded, whether or not this watch receives that one. */
   readonly #undone = new WeakSet<SeenEvent>();
@@ -78,7 +78,7 @@ class WatchCheck {
     this.#position = Math.max(this.#position, last + 1);
   }
 
-  /** Checks that there is no matching event between the position and a revision, except those that a compaction may have removed. */
+  /** Checks that there is no matching event from `#position` up to revision `before`, except those that a compaction may have removed. */
   #expectNothing(before: number, { by, at }: { readonly by: string; readonly at: number }): void {
     const compacted = this.#facts.compactions.possible(at);
     for (let revision = this.#position; revision < before; revision++) {
@@ -118,8 +118,8 @@ class WatchCheck {
   }
 
   /**
-   * Returns whether the events match the expected ones. A compaction may have removed earlier previous versions, and
-   * superseded changes at its own revision.
+   * Returns whether the events match the expected ones. Up to the `compacted` revision, an event may lack its `prevKv`, and
+   * may be missing if a later change of the same key in the same revision superseded it.
    */
   #isTold(events: readonly SeenEvent[], expected: readonly SeenEvent[], compacted: number): boolean {
     let at = 0;

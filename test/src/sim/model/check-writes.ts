@@ -50,7 +50,7 @@ class AuthorFinder implements Authors {
 
   placeAcknowledged(): void {
     const done = this.#writes.filter((call) => endOf(call) === "done");
-    // A revoke response does not show whether it deleted keys, so it may own any revision that no other call made.
+    // A revoke response does not show whether it deleted keys, so match revokes last, to revisions that no other call made.
     for (const call of done) if (call.kind !== "revoke") this.#place(call);
     for (const call of done) if (call.kind === "revoke") this.#place(call);
   }

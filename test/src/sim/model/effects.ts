@@ -1,4 +1,4 @@
-/** Computes the changes and the response of a call in a state of the key space, which connects the history to the model. */
+/** Computes the changes and the response that the model expects for a recorded call at a given revision. */
 import type { AnyCall } from "../history.ts";
 import { isAlike } from "./alike.ts";
 import { deleteAnswer, putAnswer, txnAnswer } from "./answers.ts";
@@ -52,7 +52,7 @@ export function answered(call: WriteCall): unknown {
   }
 }
 
-/** Whether changes are exactly the events of a revision. */
+/** Returns whether `changes` are exactly the events of a revision, in the same order. */
 export function makes(changes: readonly Change[], model: KeyModel, revision: number): boolean {
   const events = model.events(revision);
   if (changes.length !== events.length) return false;

@@ -43,7 +43,7 @@ export interface TxnReply {
   readonly answers: readonly OperationAnswer[];
 }
 
-/** Reads a range in a state, whatever the request's revision. */
+/** Returns the expected response to a range request in `state`. Ignores the request's `revision` field. */
 export function evaluateRange(state: State, request: RangeRequest): RangeAnswer {
   const all = inSpan(state, request);
   if (request.countOnly) return { kvs: [], more: false, count: all.length };
@@ -67,7 +67,7 @@ export class Draft {
   readonly #revision: number;
   readonly #stateAt: (revision: number) => State;
 
-  /** `revision` is that of the changes; `stateAt` gives older states, for reads at a revision. */
+  /** `revision` is the revision that the changes receive. `stateAt` returns older states, for reads at a past revision. */
   constructor(state: State, options: { revision: number; stateAt: (revision: number) => State }) {
     this.state = new Map(state);
     this.#revision = options.revision;

@@ -23,7 +23,7 @@ export function hashKvOf(model: KeyModel, { revision, compacted }: { revision: n
   return crc;
 }
 
-/** Stored form of each event, as etcd encodes it; kept because it is hashed many times. */
+/** A cache of each event's backend record, as etcd encodes it. Each record is hashed many times. */
 const records = new WeakMap<SeenEvent, Uint8Array>();
 
 function recordOf(at: { main: number; sub: number; event: SeenEvent }): Uint8Array {

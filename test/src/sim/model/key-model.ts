@@ -8,7 +8,7 @@ import type { Kv, SeenEvent } from "../history.ts";
 /** Live keys at a revision, in key order. */
 export type State = ReadonlyMap<string, Kv>;
 
-/** Every revision of the key space. */
+/** The expected keys and events of every revision. */
 export class KeyModel {
   /** Events by revision; revision 1 is the empty store. */
   readonly #revisions = new Map<number, readonly SeenEvent[]>();
@@ -33,7 +33,7 @@ export class KeyModel {
     this.#states.push(sorted(state));
   }
 
-  /** The events of a revision; none for one that is not known. */
+  /** Returns the events of a revision, or an empty array for an unknown revision. */
   events(revision: number): readonly SeenEvent[] {
     return this.#revisions.get(revision) ?? [];
   }
@@ -67,7 +67,7 @@ function sorted(state: Map<string, Kv>): State {
   return new Map([...state].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Whether a key lies in a span, `end` as in the API. */
+/** Returns whether a key lies in a range. `end` has the meaning of `range_end` in the v3 API. */
 export function isWithin(key: string, { key: from, end }: { key: string; end: string }): boolean {
   if (end === "") return key === from;
   return key >= from && (end === "\0" || key < end);

@@ -1,15 +1,15 @@
-/** The state of each lease at each moment: requested, acknowledged, and the time that it must live. */
+/** Derives from a history whether each lease had been granted, revoked or expired at a given moment, and until when it must live. */
 import type { Call, History } from "../history.ts";
 import type { Author } from "./check-writes.ts";
 import { endOf } from "./outcome.ts";
 
-/** One lease over the whole history. */
+/** The grant, revoke and keep-alive calls of one lease over the whole history. */
 export class LeaseRecord {
   readonly id: bigint;
   readonly #grants: Call<"grant">[] = [];
   readonly #revokes: Call<"revoke">[] = [];
   readonly #renewals: Call<"keepAlive">[] = [];
-  /** When its expiry was first observed, if ever. */
+  /** The sequence number at which the lease's expiry was observed, or Infinity if it never was. */
   expiredAt = Number.POSITIVE_INFINITY;
 
   constructor(id: bigint) {
@@ -47,7 +47,7 @@ export class LeaseRecord {
     return this.expiredAt < at || this.#revokes.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Returns the time in milliseconds until which the lease must live, given the acknowledged calls that started before `calledBefore`. */
+  /** Returns the time until which the lease must live, given its grants and the renewals acknowledged by `calledBefore`. */
   livesUntilMs(calledBefore = Number.POSITIVE_INFINITY): number {
     const granted = this.#grants
       .filter((call) => endOf(call) !== "refused")
@@ -59,7 +59,7 @@ export class LeaseRecord {
   }
 }
 
-/** The leases of a history by id. */
+/** Returns a `LeaseRecord` for each lease of a history, by lease ID. */
 export function leasesOf(history: History, authors: ReadonlyMap<number, Author>): Map<bigint, LeaseRecord> {
   const leases = new Map<bigint, LeaseRecord>();
   const lease = (id: bigint): LeaseRecord => {

@@ -25,7 +25,7 @@ export function endOf(call: AnyCall): CallEnd {
   return code === undefined || unknown.has(code) ? "unknown" : "refused";
 }
 
-/** The error's code; undefined without an error, or for a text that is not in the table. */
+/** Returns the code of a call's error, or undefined if the call has no error or its text is not a known etcd error. */
 export function errorOf(call: AnyCall): EtcdErrorCode | undefined {
   return call.error === undefined ? undefined : errorCodeOfText(call.error);
 }
