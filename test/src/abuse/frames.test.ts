@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { flags, frame, frameTypes, greeting, requestHeaders } from "./frames.ts";
 import { talk } from "./raw-socket.ts";
 
-test("greeting(), requestHeaders() and frame() are understood by another HTTP/2 implementation", async () => {
+test("greeting(), requestHeaders() and frame() produce a request that node:http2 accepts", async () => {
   const server = createServer();
   const requests: IncomingHttpHeaders[] = [];
   server.on("stream", (stream, headers) => {
@@ -24,7 +24,7 @@ test("greeting(), requestHeaders() and frame() are understood by another HTTP/2 
   assert.equal(requests[0]?.["x-long"], "v".repeat(300));
 });
 
-test("frame() can declare a false length", () => {
+test("frame() can write a length field that differs from the size of the payload", () => {
   const bytes = frame({ type: frameTypes.data, stream: 3, length: 0xffffff, payload: Buffer.from("ab") });
   assert.deepEqual([...bytes], [255, 255, 255, 0, 0, 0, 0, 0, 3, 97, 98]);
 });

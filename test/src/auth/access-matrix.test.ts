@@ -1,4 +1,7 @@
-/** Route × dialect × authentication state × credential, on a real member. It reads the server's tables, so new routes and methods are included. */
+/**
+ * Checks access to a real member for combinations of route, dialect, authentication state and credential.
+ * The tests read the server's route and method tables, so they cover new routes and methods too.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +16,10 @@ import { basic, type Credential, httpCall, isRefusal, type Reply } from "./http-
 import { type Audience, clientProbes, type Probe, peerProbes, plainDashboardProbes } from "./route-probes.ts";
 import { type Listener, makeCertificates, SecuredMember } from "./secured-member.ts";
 
-/** Whether every credential tries every dialect; otherwise only the anonymous client does, and the dialects are divided among the others. */
+/**
+ * Whether every credential is tested against every dialect.
+ * Otherwise only the anonymous client is, and each other credential is tested against one dialect per route.
+ */
 const isFull = process.env["ETCD_TS_FULL_MATRIX"] === "1";
 
 after(endAll);
@@ -27,7 +33,7 @@ interface Client extends Credential {
   readonly v2?: "root" | "user";
 }
 
-/** `guest`: whether the v2 guest role has its default permissions, or none. */
+/** The authentication state of the member. `guest` is true while the v2 guest role has its default permissions. */
 interface State {
   readonly v3: boolean;
   readonly v2: boolean;
@@ -81,7 +87,7 @@ interface Target {
   readonly probe: Probe;
 }
 
-/** Finds the listeners of each probe while authentication is off; fails for a probe that none serves. */
+/** Pairs each probe with every listener that serves it, and fails if a probe has none. Authentication must be off. */
 async function targetsOf(listeners: readonly Listener[], probes: readonly Probe[]): Promise<Target[]> {
   const targets: Target[] = [];
   for (const probe of probes) {
@@ -95,7 +101,7 @@ async function targetsOf(listeners: readonly Listener[], probes: readonly Probe[
   return targets;
 }
 
-/** Returns one target for each probe; successive turns take different listeners. */
+/** Returns one target for each probe. `turn` selects among the probe's listeners, round-robin. */
 function oneForEachProbe(targets: readonly Target[], turn: number): Target[] {
   return [...new Set(targets.map(({ probe }) => probe))].map((probe) => {
     const all = targets.filter((one) => one.probe === probe);
@@ -119,7 +125,7 @@ async function checkMatrix(targets: readonly Target[], state: State, clients: Re
   assert.deepEqual(wrong.slice(0, 20), [], JSON.stringify(state));
 }
 
-/** Takes a member through every authentication state. */
+/** Switches the member through every authentication state, and checks the access matrix in each. */
 async function checkAllStates(member: SecuredMember, targets: readonly Target[]): Promise<void> {
   const v2Root = basic("root", "root-v2");
   await checkMatrix(targets, { v3: false, v2: false }, { anonymous: {}, "wrong password": basic("root", "wrong") });
@@ -140,17 +146,17 @@ async function checkAllStates(member: SecuredMember, targets: readonly Target[])
   assert.equal((await member.etcd.logged(warnings[0]!))["level"], "warn");
 }
 
-test("client routes serve exactly the callers that the policy allows, in every dialect and state", async () => {
+test("client routes serve exactly the callers that the policy allows, in every dialect and authentication state", async () => {
   const member = await SecuredMember.start(dir, []);
   await checkAllStates(member, await targetsOf(member.listeners, clientProbes));
 });
 
-test("peer routes serve exactly the callers that the policy allows, in every state", async () => {
+test("peer routes serve exactly the callers that the policy allows, in every authentication state", async () => {
   const member = await SecuredMember.start(dir, ["--compat=0.4", "--enable-v2"]);
   await checkAllStates(member, await targetsOf([member.peer], peerProbes));
 });
 
-test("--unsafe-auth-v3-only leaves the other APIs open, and warns at the start", async () => {
+test("--unsafe-auth-v3-only leaves the non-v3 APIs open to anonymous clients, and logs a warning at startup", async () => {
   const member = await SecuredMember.start(dir, ["--unsafe-auth-v3-only"]);
   assert.match(member.etcd.stderr, /"warn".*--unsafe-auth-v3-only is set/);
   const targets = await targetsOf(member.listeners, clientProbes);
@@ -188,7 +194,7 @@ test("with authentication on, non-public routes and unknown paths return 401 to 
 const bytes = new TextEncoder().encode("key");
 const leader = { name: bytes, key: bytes, rev: 1, lease: 1n };
 const { Auth, Election, Health, KV, Lock, Watch } = services;
-/** Requests that pass validation, for the methods where a key alone does not. */
+/** Map from a gRPC method to a valid request, for the methods that would reject a request with only a key and a name. */
 const requests = new Map<unknown, object>([
   [KV.Txn, { success: [{ requestRange: KV.Range.request.create({ key: bytes }) }] }],
   [Watch.Watch, { createRequest: WatchCreateRequest.create({ key: bytes }) }],
@@ -249,13 +255,13 @@ test("every path in the server's HTTP code has a row in a route table", () => {
   const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter(
     (file) =>
       /^(api|composition\/(client|peer)|peer|member\/(cluster|integrity|snapshot))\/.*\.ts$/.test(file) &&
-      // Only the gRPC proxy serves the page of proxy-monitoring.ts.
+      // Skip proxy-monitoring.ts, because only the gRPC proxy serves its paths.
       !/\.test\.|testing\/|\/proxy-monitoring\./.test(file),
   );
   const paths = files.flatMap(
     (file) => readFileSync(join(root, file), "utf8").match(/(?<=")\/[a-z][\w/-]*(?=")/gi) ?? [],
   );
-  // Parts of paths that the code puts together.
+  // These strings are not routes: the server concatenates them into longer paths.
   const fragments = ["/v1", "/v2", "/v2/", "/v2/admin/", "/mod", "/mod/", "/enable"];
   const hasRow = (path: string) =>
     [clientRouteRules, peerRouteRules].some((rules) => routeRuleOf(rules, path) !== defaultRouteRule);

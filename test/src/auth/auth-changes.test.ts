@@ -1,4 +1,4 @@
-/** Requests that are in flight, or reach a lagging member, while the authentication state changes. */
+/** Tests requests that are in flight, or reach a lagging member, while the authentication state changes. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
@@ -19,7 +19,7 @@ const dir = freshDirectory({ after });
 const certificates = await makeCertificates(dir);
 const root = basic("root", "root-v3");
 
-/** Opens a response that streams; resolves when its headers arrive. */
+/** Sends a GET request for a streaming response, and resolves when the response headers arrive. */
 function open(address: string, path: string, { authorization }: Credential = {}): Promise<Response> {
   return fetch(`http://${address}${path}`, { headers: authorization === undefined ? {} : { authorization } });
 }
@@ -60,7 +60,7 @@ test("`auth enable` ends the anonymous watches and lock waiters of every API", a
   assert.doesNotMatch((await httpCall(address, "GET /v2/keys/_etcd/mod/lock/l", root)).text, /waiter/);
 });
 
-test("a v2 watch delivers only while its client has access", async () => {
+test("a v2 watch delivers no event if its client has lost access since the watch began", async () => {
   const member = await SecuredMember.start(dir, []);
   await member.v3("auth/enable");
   const watch = (credential: Credential) => open(member.address, "/v2/keys/a?wait=true", credential);
@@ -131,7 +131,7 @@ test("a follower that has not yet applied `auth enable` rejects anonymous writes
   await httpCall(atLeader, "POST /v3/auth/user/grant", { body: { user: "root", role: "root" } });
   assert.equal((await httpCall(atFollower, "PUT /v2/keys/before?value=1")).status, 201);
 
-  // The follower receives nothing more, but its own messages still arrive.
+  // Cut one direction only: the follower no longer hears from the leader, but its own messages still reach the leader.
   world.network.cut(leader!.member.memberId, follower!.member.memberId);
   assert.equal((await httpCall(atLeader, "POST /v3/auth/enable", { body: {} })).status, 200);
   const write = httpCall(atFollower, "PUT /v2/keys/after?value=1");
@@ -164,7 +164,7 @@ test("a client that half-closes gets its response, with and without TLS", async 
     }
 });
 
-test("--client-cert-allowed-cn checks the last common name", async () => {
+test("--client-cert-allowed-cn checks the last common name of a certificate that has several", async () => {
   const member = await SecuredMember.start(dir, ["--client-cert-allowed-cn=root"]);
   const { secure } = member.listeners.at(-1)!;
   assert.equal((await httpCall(secure, "GET /version", certificates.rootLast)).status, 200);

@@ -14,7 +14,7 @@ import {
 
 const password = "correct horse";
 
-/** Plans a cluster whose members have the password file and a join token. */
+/** Configures, but does not start, a cluster whose members have a root password file and a join token. */
 async function plan(t: TestContext, size: number, options: ClusterOptions = {}) {
   const flags = ["--log-level=info", "--bcrypt-cost=4"];
   const cluster = await ProcessCluster.plan(size, { ...options, flags });

@@ -9,7 +9,7 @@ function told(ttl: number): AnyCall {
   return { kind: "timeToLive", response, error: undefined } as unknown as AnyCall;
 }
 
-test("an unlimited remaining TTL for a three-second lease is discarded, and any other TTL is kept", () => {
+test("forgetEtcdsMistake() turns a response with an unlimited TTL for a 3 s lease into an error, and keeps other responses", () => {
   const endless = told(9_223_372_036);
   const usual = told(2);
   const over = told(-1);

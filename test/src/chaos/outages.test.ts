@@ -6,7 +6,7 @@ const failover = (outageMs: number, more: Partial<Measured> = {}): Measured => {
   return { fault: "SIGKILL", outageMs, stalledMs: 0, splits: 0, limitMs: limits.failoverMs, ...more };
 };
 
-test("failovers within two election timeouts are accepted", () => {
+test("tooLong() reports no failover that takes at most two election timeouts", () => {
   assert.deepEqual(tooLong([failover(1_200), failover(2_000)]), []);
   assert.deepEqual(tooLong([]), []);
 });
@@ -25,7 +25,7 @@ test("time during which the measuring client was stalled does not count towards 
   assert.deepEqual(tooLong([failover(3_000, { stalledMs: 1_500 })]), []);
 });
 
-test("summaryOf() gives median and maximum of each fault", () => {
+test("summaryOf() reports the median and maximum outage for each kind of fault", () => {
   const lines = summaryOf([failover(1_000), failover(3_000), failover(2_000)]);
   assert.deepEqual(lines, ["SIGKILL: 3 times, writes away for 2000 ms in the median, 3000 ms at most"]);
 });

@@ -1,4 +1,7 @@
-/** Runs the TypeScript of a page as one program on a server: it must type-check, run uncompiled, print what the page says, and exit. */
+/**
+ * Runs the TypeScript blocks of a documentation page as one program against a server.
+ * The program must type-check, run without compilation, print the output that the page shows, and exit.
+ */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -18,7 +21,7 @@ async function runExamples(path: string): Promise<void> {
   const page = readFileSync(join(root, path), "utf8");
   const [first = "", ...others] = [...page.matchAll(/```ts\n(.*?)```/gs)].map((match) => match[1] ?? "");
   const server = await ServerProcess.start({ binary: join(root, "bin/etcd") });
-  // Below the workspace, so that the packages are found.
+  // Create the folder inside the workspace, so that imports of the workspace's packages resolve.
   const folder = mkdtempSync(join(root, "test/dist/client-page-"));
   try {
     const opening = first.replace('"etcd-ts"', '"@etcd-ts/client"').replace("http://127.0.0.1:2379", server.endpoint);

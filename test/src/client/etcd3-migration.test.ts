@@ -1,4 +1,4 @@
-/** During a migration from npm's `etcd3`, the manual's locks and elections exclude those of the real package, in both directions. */
+/** Checks that this client and the npm package `etcd3` respect each other's locks and elections, as a migration requires. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { after, describe, it } from "node:test";
@@ -20,7 +20,7 @@ describe("a migration from etcd3", () => {
     await cluster.stop();
   });
 
-  it("never lets this client and etcd3 hold the same lock at once", async () => {
+  it("with excludesEtcd3, this client and etcd3 never hold the same lock at once", async () => {
     const old = await theirs.lock("a").acquire();
     assert.equal(await ours.tryLock("a", options), undefined);
     await assert.rejects(ours.lock("a", { ...options, timeoutMs: 200 }), { code: "deadlineExceeded" });
@@ -35,13 +35,13 @@ describe("a migration from etcd3", () => {
     await (await theirs.lock("a").acquire()).release();
   });
 
-  it("aborts a lock's signal when its etcd3-compatible key is deleted", async () => {
+  it("a lock's signal aborts when its etcd3-compatible key is deleted", async () => {
     const lock = await ours.lock("b", options);
     await Promise.all([once(lock.signal, "abort"), ours.delete("b")]);
     assert.equal(lock.signal.reason.code, "mutexSessionExpired");
   });
 
-  it("has one leader at a time, which both libraries observe", async () => {
+  it("an election that this client shares with etcd3 has one leader at a time, which both libraries observe", async () => {
     const election = ours.election("election/c");
     const old = theirs.election("c");
     const elected: string[] = [];

@@ -55,7 +55,7 @@ test("the service discovery example reports when an instance registers and leave
   await first.stop();
 });
 
-test("the job example moves to the next candidate when the leader stops", async (t) => {
+test("in the leader-elected job example, the next candidate runs the job when the leader stops", async (t) => {
   const first = start(t, "leader-elected-job.mjs", "a");
   await first.prints("a is a candidate", "a is the leader", "a ran the job");
   const second = start(t, "leader-elected-job.mjs", "b");

@@ -26,7 +26,7 @@ describe("a program with a client", { concurrency: 2 }, () => {
     return (await promisify(execFile)(process.execPath, args, { cwd: root, timeout: 60_000 })).stdout;
   }
 
-  test("exits once its calls, watches, leases and locks have ended", async () => {
+  test("a process with an unclosed client exits once its calls, watches, leases and locks have ended", async () => {
     const printed = await run(`
       await client.put("a", "1", { timeoutMs: 600_000 });
       for await (const event of client.watch("a", { startRevision: 1 })) break;
@@ -38,7 +38,7 @@ describe("a program with a client", { concurrency: 2 }, () => {
     assert.equal(printed, "done\n");
   });
 
-  test("stays alive while it only watches, holds a lock, renews a lease or awaits an expiry", async () => {
+  test("a client keeps its process alive while it watches, holds a lock, renews a lease or waits for a lease to expire", async () => {
     // The timer is unref'd: it fires only if the client keeps the process alive. Otherwise Node exits with code 13.
     const printed = await run(`
       const survive = () => new Promise((resolve) => setTimeout(resolve, 50).unref());
@@ -54,7 +54,7 @@ describe("a program with a client", { concurrency: 2 }, () => {
     assert.equal(printed, "lost\n");
   });
 
-  test("works under fake timers, over a socket and embedded, in memory and on disk", async (t) => {
+  test("the client works under fake timers, both over a socket and with an embedded server in memory or on disk", async (t) => {
     const dataDir = mkdtempSync(join(tmpdir(), "etcd-fake-timers-"));
     t.after(() => rmSync(dataDir, { recursive: true }));
     const printed = await run(`

@@ -32,7 +32,7 @@ const staleTokens: Record<string, (cluster: SimulatedCluster) => Promise<unknown
 
 for (const tokens of ["simple", "jwt"] as const) {
   for (const [cause, makeStale] of Object.entries(staleTokens)) {
-    test(`with ${tokens} tokens, every stream and wait continues after ${cause}`, async () => {
+    test(`with ${tokens} tokens, watches and elections keep working after ${cause}`, async () => {
       using cluster = await start(tokens);
       const ann = cluster.client("ann");
       const bob = cluster.client("bob");
@@ -95,7 +95,7 @@ test("a short lease, with no other traffic, is renewed with a new JWT after a ch
   assert.equal(lease.isHeld, true);
 });
 
-test("a lease survives when its permission is back before it expires", async () => {
+test("a lease survives if the user's access to its key is revoked, and granted again before the lease expires", async () => {
   using cluster = await start();
   const ann = cluster.client("ann");
   const lease = await cluster.finish(ann.lease(9));
@@ -107,7 +107,7 @@ test("a lease survives when its permission is back before it expires", async () 
   assert.equal(lease.isHeld, true);
 });
 
-test("a new watch that needs a login does not make a quiet one resume from a compacted revision", async () => {
+test("logging in again for a new watch does not make an existing idle watch resume from a compacted revision", async () => {
   using cluster = await start();
   const ann = cluster.client("ann");
   const quiet = await watching(cluster, { user: ann, key: "stable/a" });
@@ -168,7 +168,7 @@ test("a lock stays held after its watch was compacted, and its signal still abor
   await cluster.until(() => held.signal.aborted, 100);
 });
 
-test("a snapshot logs in again when the token has expired", async () => {
+test("maintenance.snapshot() logs in again when the token has expired", async () => {
   using cluster = await start();
   await cluster.finish(cluster.root.get("a"));
   await cluster.pass(2 * tokenTtlMs);
@@ -223,7 +223,7 @@ for (const role of ["leader", "follower"]) {
     const endpoints = ann.endpoints;
     freeze();
     await cluster.pass(3_000);
-    // With a constant random source, the first endpoint is tried first.
+    // A constant random source makes the new client try the frozen member first.
     const ports = { random: () => 0 };
     await cluster.finish(cluster.client("bob", { endpoints, ports }).put("stable/a", "1"), 500);
     assert.equal((await cluster.finish(watcher.next(), 13_000)).value?.value, "1");

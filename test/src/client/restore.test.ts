@@ -1,4 +1,4 @@
-/** Clients, direct and through the gRPC proxy, of a member that comes back with the same cluster id and an earlier state. */
+/** Tests clients, direct and through the gRPC proxy, when their member restarts with the same cluster ID and older data. */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,7 +39,7 @@ async function follow(client: EtcdClient, name: string): Promise<() => Promise<v
   };
 }
 
-test("watches, mirrors, locks, elections and registrations notice that the revision went back", async (t) => {
+test("watches, mirrors, locks, elections and registrations detect that the member was restored to an older revision", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "etcd-restore-"));
   const dataDir = join(root, "data");
   const backup = join(root, "backup");

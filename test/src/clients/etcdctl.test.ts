@@ -9,7 +9,7 @@ const cases = [
     masked: "lease <id> granted with TTL(600s)",
   },
   {
-    name: "ids with leading zeros, which are not printed",
+    name: "ids that are short because leading zeros are omitted",
     text: "48b942da759040, started, n1\n0a.2, 48b942da759, 3.4.23",
     masked: "<id>, started, n1\n0a.2, <id>, 3.4.23",
   },
@@ -25,7 +25,7 @@ const cases = [
   },
   { name: "figures in tables", text: "+---+---+\n| 25 kB | started |", masked: "|<figure>|started|" },
   {
-    name: "the order of a lease's keys",
+    name: "a lease's keys with a sorted list",
     text: 'attached keys([b a])\n"keys":["b","a"]',
     masked: 'attached keys([a b])\n"keys":["a","b"]',
   },

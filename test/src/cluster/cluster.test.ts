@@ -35,7 +35,7 @@ test("a lease's remaining TTL can be queried on any member", async () => {
   }
 });
 
-test("writes continue after the leader is killed, and it catches up after its restart", async () => {
+test("writes continue after the leader is killed, and the killed member catches up after its restart", async () => {
   const leader = await cluster.leader();
   await put(leader, "before", "1");
   await leader.process!.kill("SIGKILL");
@@ -75,7 +75,7 @@ test("a rolling restart under load loses no acknowledged write", async () => {
   await cluster.agree();
 });
 
-test("etcdctl 3.4 grows and shrinks the cluster", {
+test("Go etcdctl 3.4 can add a learner, promote it, update its peer URL and remove it", {
   skip: skipWithout("etcdctl"),
 }, async () => {
   const endpoints = cluster.endpoints;
@@ -87,7 +87,7 @@ test("etcdctl 3.4 grows and shrinks the cluster", {
   };
   const learner = await cluster.plan("m4");
   const added = etcdctl("member", "add", "m4", "--learner", "--peer-urls", learner.peerUrl);
-  // Refused until the peers have been connected for five seconds.
+  // The cluster refuses to add a member until the peers have been connected for five seconds.
   if (!added.ok) {
     await eventually("the learner is added", async () => {
       return etcdctl("member", "add", "m4", "--learner", "--peer-urls", learner.peerUrl).ok ? true : undefined;

@@ -41,7 +41,7 @@ async function damage(dataDir: string): Promise<void> {
   writeFileSync(path, bytes);
 }
 
-test("a member with a corrupt store is identified, all members reject writes with the reason, and reads continue", async () => {
+test("a corrupt store raises a CORRUPT alarm for its member, after which all members reject writes but reads still work", async () => {
   await put(cluster.members[0]!, "kept", marker);
   await cluster.agree();
   const memberID = await idOf(bad);
@@ -68,7 +68,7 @@ test("a member with a corrupt store is identified, all members reject writes wit
   assert.equal(String(kvs[0].value), marker);
 });
 
-test("with InitialCorruptCheck the corrupt member refuses to restart, and identifies itself", async () => {
+test("with InitialCorruptCheck the corrupt member exits at startup, and logs its own ID in the error", async () => {
   const id = BigInt(await idOf(bad)).toString(16);
   await bad.process!.stop();
   const process = await cluster.spawn(bad, "new", { flags: ["--feature-gates", "InitialCorruptCheck=true"] });

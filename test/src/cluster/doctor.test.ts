@@ -1,4 +1,4 @@
-/** `etcdctl doctor` on real clusters: it finds each problem, and nothing on a healthy cluster. */
+/** Tests `etcdctl doctor` on real clusters: it must report each injected problem, and nothing on a healthy cluster. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -24,7 +24,7 @@ import { workingTree } from "../upgrade/index.ts";
 const dir = mkdtempSync(join(tmpdir(), "etcd-doctor-"));
 after(() => rmSync(dir, { recursive: true, force: true }));
 const binary = join(workingTree, "bin/etcd");
-/** Skips the fsync check, because the disk of a busy test machine may really be slow. */
+/** Flags that make doctor skip the fsync check, because the disk of a busy test machine may really be slow. */
 const anyDisk = ["--skip", "fsync"];
 
 async function etcdctl(endpoints: string, ...args: string[]) {
@@ -46,7 +46,7 @@ async function doctor(endpoints: string, ...args: string[]): Promise<Diagnosis> 
   return diagnosis;
 }
 
-/** Resolves with the first diagnosis whose findings match all patterns, or that has none if there is no pattern. */
+/** Runs doctor until its findings match all `patterns`, and returns that diagnosis. An empty list expects no findings. */
 function expectFindings(endpoints: string, patterns: readonly RegExp[], args = anyDisk): Promise<Diagnosis> {
   return eventually("the findings are as expected", async () => {
     const diagnosis = await doctor(endpoints, ...args);
@@ -170,7 +170,7 @@ test("doctor finds a slow disk, a lagging member, a stuck learner, a dead member
   assert.match((await doctor(at, ...quick)).summary, /^No endpoint responds/);
 });
 
-test("doctor finds a full disk, a full store and its alarm, and its commands clear the alarm", async (t) => {
+test("doctor finds a full disk, a full store and its alarm, and its suggested commands clear the alarm", async (t) => {
   const disk = makeSmallDisk(join(dir, "disk"), 512 * 2 ** 20);
   const flags = ["--quota-backend-bytes=4000000", "--auto-defrag=false", "--auto-disarm-nospace=false"];
   const server = await ServerProcess.start({ binary, flags, env: disk.env, dataDir: join(disk.dir, "data") });

@@ -1,6 +1,6 @@
 /**
- * An etcd-ts member bootstraps a cluster with two Go etcd members. With any Go release, none may crash on what ours
- * writes, and all must share the same state. `ETCD_TS_PEER` names the Go binary; the default is the installed one.
+ * An etcd-ts member bootstraps a cluster with two Go etcd members. Whatever the Go release, no Go member may crash on what etcd-ts
+ * writes, and all members must have the same state. `ETCD_TS_PEER` names the Go binary; the default is the installed one.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -10,10 +10,13 @@ import { type ClusterMember, eventually, ProcessCluster } from "../harness/index
 const binary = process.env["ETCD_TS_PEER"] ?? "etcd";
 const release = /etcd Version: (\d+\.\d+)/.exec(String(spawnSync(binary, ["--version"]).stdout))?.[1];
 const options = { skip: release === undefined ? "etcd is not installed" : false };
-/** Releases that serve v2 themselves. */
+/** Whether the Go release under test still serves the v2 API. */
 const keepsV2 = release === "3.4" || release === "3.5";
 const etcd = { binary, flags: keepsV2 ? ["--enable-v2"] : [] };
-/** The corruption checks of our member. etcd 3.4 never responds for a compacted revision. */
+/**
+ * Map from the log message of each corruption check to the flags that enable that check on the etcd-ts member.
+ * The compaction hash check is left out with etcd 3.4, which never returns a hash for a compacted revision.
+ */
 const checks = {
   "finished peer corruption check": ["--corrupt-check-time", "200ms"],
   ...(release !== "3.4" && {
@@ -80,7 +83,7 @@ test(
   },
 );
 
-test("a v2 write at our member is stored by all, or rejected if the others have no v2 store", options, async () => {
+test("a v2 write on etcd-ts reaches all members, or is rejected if Go members have no v2 store", options, async () => {
   for (const leader of cluster.members) {
     await cluster.lead(leader);
     const { status, node, errorCode, cause } = await v2(ours(), `/${leader.name}`, { value: "x" });
@@ -105,7 +108,7 @@ test("users and roles apply on every member, wherever they were created", option
   await call(second!, "UserGrantRole", { user: "root", role: "root" });
   const guest = { name: "guest", password: "welcome" };
   const outcome = await call(ours(), "UserAdd", guest).catch(({ details }) => details);
-  // 3.4 does not support password hashes, and ours puts nothing else into the log.
+  // etcd-ts writes only hashed passwords to the log, which 3.4 does not support, so add the user through a Go member.
   if (release === "3.4") {
     assert.equal(outcome, "etcdserver: not capable");
     await call(first!, "UserAdd", guest);
@@ -154,7 +157,7 @@ test("an initial Go member that starts late replays a log with v2 writes, also a
   }
 });
 
-test("a token is valid at every member, and all members reject the same requests", options, async () => {
+test("a token from any member is valid on every member, and all enforce the same permissions", options, async () => {
   const tokenOf = async ({ client }: ClusterMember, name: string, password: string) =>
     (await client.call("Auth.Authenticate", { name, password })).token as string;
   const as = (token: string) => {

@@ -1,4 +1,4 @@
-/** Writes through failovers and restarts of three real processes. */
+/** Tests that writes survive failovers and restarts in a cluster of three real processes. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient } from "@etcd-ts/client";
@@ -20,7 +20,7 @@ for (const signal of ["SIGKILL", "SIGSTOP"] as const) {
   });
 }
 
-test("writes of gRPC, JSON and v2 clients that cancel during a failover are dropped", async (t) => {
+test("a gRPC, JSON or v2 write is never applied if its client cancels it while waiting for a failover", async (t) => {
   const leader = await cluster.leader();
   const { client, clientUrl } = cluster.members.find((member) => member !== leader)!;
   await eventually("the client is connected", () => client.call("Maintenance.Status", {}));

@@ -9,13 +9,13 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-test("one member of three restores the cluster after quorum loss, and it grows again", async () => {
+test("after quorum loss, --force-new-cluster restarts one member with its data and IDs, and a new member can then join", async () => {
   const [survivor, , replaced] = cluster.members;
   for (let i = 0; i < 20; i++) {
     await survivor!.client.call("KV.Put", { key: Buffer.from(`key-${i}`), value: Buffer.from("x") }, 5_000);
   }
   const { header } = await survivor!.client.call("Maintenance.Status", {}, 5_000);
-  // A member can recover what it has applied, but one that is killed under load may not know the last commits.
+  // Wait until all members agree, because a member that is killed earlier may not know of the last committed entries.
   await cluster.agree();
   await Promise.all(cluster.members.map(({ process }) => process!.kill("SIGKILL")));
   await cluster.run(survivor!, "new", { flags: ["--force-new-cluster"] });

@@ -1,4 +1,4 @@
-/** Takes over Go etcd 3.4 members one by one: each is killed, and etcd-ts starts on its data directory. */
+/** Converts Go etcd 3.4 members to etcd-ts one by one: each is killed, and etcd-ts starts on its data directory. */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { eventually, ProcessCluster, skipWithout } from "../harness/index.ts";

@@ -28,7 +28,7 @@ async function put({ client }: ClusterMember, key: string): Promise<void> {
 }
 
 test(
-  "a cluster bootstrapped with members of etcd 3.4 does not crash them, and agrees on their version",
+  "a cluster bootstrapped with etcd-ts and etcd 3.4 members accepts writes on each, and has cluster version 3.4.0",
   options,
   async () => {
     for (const member of cluster.members) {
@@ -68,7 +68,7 @@ test(
   },
 );
 
-test("a killed leader of either implementation is replaced, and catches up from the other's log", options, async () => {
+test("a killed etcd-ts or Go leader is replaced, and catches up after it restarts", options, async () => {
   for (const name of ["ts1", "go1"]) {
     const victim = named(name);
     await cluster.lead(victim);

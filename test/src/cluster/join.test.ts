@@ -1,4 +1,4 @@
-/** `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication. */
+/** Tests `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -34,7 +34,7 @@ async function etcdctl({ clientUrl }: Node, ...args: string[]): Promise<string> 
   return stdout;
 }
 
-test("three members bootstrap, replace a wiped one, and recover from quorum loss with one command line", async (t) => {
+test("with unchanged --join flags, three members bootstrap, a wiped member rejoins, and one returns after recover-quorum", async (t) => {
   const directory = freshDirectory(t);
   const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];
@@ -49,7 +49,7 @@ test("three members bootstrap, replace a wiped one, and recover from quorum loss
   assert.equal(await etcdctl(nodes[2], "get", "key", "--consistency=s"), "key\nvalue\n");
 
   await Promise.all(processes.map((one) => one.kill("SIGKILL")));
-  // m1 starts first, so it learns of its removal while it looks for a leader.
+  // Start m1 before the recovery of m0, so that m1 learns of its removal while it is looking for a leader.
   const returning = nodes[1].start(...flags);
   await returning.logged("starting local member");
   const recover = ["recover-quorum", "--data-dir", nodes[0].dataDir, "--once", "1"];
@@ -68,7 +68,7 @@ test("three members bootstrap, replace a wiped one, and recover from quorum loss
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
 });
 
-test("with authentication on, joining needs the token", async (t) => {
+test("with authentication on, a member can join only with --join-token-file", async (t) => {
   const directory = freshDirectory(t);
   const [first, second] = (await nodesIn(directory, 2)) as [Node, Node];
   let server = first.start();
@@ -92,7 +92,7 @@ test("with authentication on, joining needs the token", async (t) => {
   await Promise.all([joiner.stop(), server.stop()]);
 });
 
-test("a member that was restored alone waits, reports why on its client port, and rejoins without a restart", async (t) => {
+test("a member restored as its own cluster waits for an operator, and rejoins after the command that /readyz suggests", async (t) => {
   const directory = freshDirectory(t);
   const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];

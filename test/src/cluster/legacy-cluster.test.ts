@@ -49,7 +49,7 @@ test("a follower's 0.4 address redirects writes to the leader with their query, 
   });
 });
 
-test("all machines and the leader are listed", async () => {
+test("on each member's 0.4 address, /v2/machines lists all client URLs and /v2/leader returns the leader's peer URL", async () => {
   const machines = cluster.members.map(({ ports }) => `http://127.0.0.1:${ports[0]}`).sort();
   const leader = await cluster.leader();
   for (const member of cluster.members) {

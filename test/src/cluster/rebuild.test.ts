@@ -1,4 +1,4 @@
-/** A damaged store in a cluster of real processes: how the member exits, and `etcdutl rebuild`. */
+/** Tests, with real processes, that a member with a corrupt store exits and that `etcdutl rebuild` repairs it. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync, truncateSync, writeSync } from "node:fs";
@@ -32,7 +32,7 @@ function changeBalance(): void {
   closeSync(descriptor);
 }
 
-/** Checks the member's exit, rebuilds it as its message says, and compares it with the others. */
+/** Asserts that the member exits and reports `path` as corrupt. Then rebuilds the member and checks its data. */
 async function exitsAndIsRebuilt(path: string): Promise<void> {
   const dataDir = cluster.dataDirOf(member);
   assert.deepEqual(await member.process!.exited, { code: 1, signal: null });
@@ -60,7 +60,7 @@ before(async () => {
 });
 after(() => cluster.stop());
 
-test("rebuild rejects a running member, and a directory that is not a member's", async () => {
+test("etcdutl rebuild rejects the directory of a running member, and a directory that is not a data directory", async () => {
   await assert.rejects(
     rebuild(cluster.dataDirOf(member), "--timeout", "1ms"),
     /another process uses the data directory/,
@@ -68,7 +68,7 @@ test("rebuild rejects a running member, and a directory that is not a member's",
   await assert.rejects(rebuild(storeOf(member)), /is not a data directory/);
 });
 
-test("a member with a corrupt value, a truncated file or no store exits at its start, and is rebuilt", async () => {
+test("a member with a corrupt value, a truncated file or no store exits at startup, and etcdutl rebuild repairs it", async () => {
   const removeStore = () => rmSync(storeOf(member), { recursive: true });
   for (const damage of [changeBalance, () => truncateSync(dataFile(), 50_000), removeStore]) {
     await member.process!.stop();
@@ -79,7 +79,7 @@ test("a member with a corrupt value, a truncated file or no store exits at its s
   }
 });
 
-test("a running leader that reads a corrupt value exits instead of serving it, and is rebuilt", async () => {
+test("a running leader that reads a corrupt value exits instead of serving it, and etcdutl rebuild repairs it", async () => {
   await cluster.lead(member);
   changeBalance();
   await assert.rejects(member.client.call("Maintenance.HashKV", {}, 10_000));

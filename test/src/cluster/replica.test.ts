@@ -1,4 +1,4 @@
-/** Replica clusters and `etcdctl rollback --from` with real processes and a folder archive, and the runbooks of docs/replica.md. */
+/** Tests replicas, `etcdctl rollback --from` and the runbooks of docs/replica.md with real processes and a file:// archive. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -38,7 +38,7 @@ async function start(t: TestContext, flags: readonly string[]): Promise<ServerPr
   return server;
 }
 
-test("the runbooks print what the page shows, and the promoted cluster backs itself up on a new timeline", async (t) => {
+test("the runbooks of docs/replica.md print the documented output, and a promoted replica backs up to a new timeline", async (t) => {
   const cwd = freshDirectory(t);
   const url = `file://${cwd}/archive`;
   const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms"]);
@@ -49,7 +49,7 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
   assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
   await primary.stop();
   await printed(replica.endpoint, "replica status", /revision: 7/);
-  // A client that has seen unarchived revisions of the primary must not get the promoted cluster's events instead.
+  // This watch resumes from a revision that the primary never archived. After the promotion it must fail as compacted.
   const body = JSON.stringify({ create_request: { key: btoa("/app/color"), start_revision: 9 } });
   const events = (await fetch(`http://${replica.endpoint}/v3/watch`, { method: "POST", body })).body!.getReader();
   const nextEvent = async () => Buffer.from((await events.read()).value!).toString();
@@ -58,7 +58,7 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
   assert.match(await nextEvent(), /"compact_revision":"1000000007"/);
   await events.cancel();
 
-  // A replica of the promoted cluster finds the new timeline, and a rollback reaches back into its parent.
+  // A replica of the promoted cluster follows the new timeline, and a rollback can reach a revision of the parent timeline.
   await printed(replica.endpoint, `rollback /app/ --to-revision 1000000008 --from ${url}`, /Nothing to roll back/);
   const next = await start(t, ["--replica-of", url]);
   await printed(next.endpoint, "get /app/color", /green/);
@@ -69,7 +69,7 @@ test("the runbooks print what the page shows, and the promoted cluster backs its
   assert.match(stderr, /warning: the archive reaches revision 10000000\d\d, so the restored cluster reuses revisions/);
 });
 
-test("three members follow an encrypted archive, refuse writes on every API, and stay promoted", async (t) => {
+test("a three-member replica follows an encrypted archive, refuses writes on every API, and accepts them once promoted", async (t) => {
   const folder = freshDirectory(t);
   writeFileSync(join(folder, "key"), randomBytes(32).toString("hex"));
   const url = `file://${folder}/archive`;

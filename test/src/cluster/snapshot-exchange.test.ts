@@ -10,7 +10,7 @@ import { type ClusterMember, eventually, ProcessCluster, snapshotsSentBy } from 
 const binary = process.env["ETCD_TS_PEER"] ?? "etcd";
 const release = /etcd Version: (\d+\.\d+)/.exec(String(spawnSync(binary, ["--version"]).stdout))?.[1];
 const options = { skip: release === undefined ? "etcd is not installed" : false };
-/** Releases that serve v2 themselves. */
+/** Whether the Go release under test still serves the v2 API. */
 const keepsV2 = release === "3.4" || release === "3.5";
 const etcd = { binary, flags: ["--snapshot-count", "100", ...(keepsV2 ? ["--enable-v2"] : [])] };
 const ours = { flags: ["--snapshot-count", "20", "--snapshot-catchup-entries", "5", "--log-level", "warn"] };
@@ -32,7 +32,7 @@ async function put({ client }: ClusterMember, key: string, lease = "0"): Promise
   await client.call("KV.Put", { key: Buffer.from(key), value: Buffer.from("x"), lease });
 }
 
-/** Advances the log until neither implementation can send the earlier entries, and writes some keys of each API. */
+/** Writes keys through `leader`, then advances the log so far that a lagging member needs a snapshot to catch up. */
 async function leaveBehind(leader: ClusterMember): Promise<{ lease: string }> {
   await cluster.lead(leader);
   const { ID: lease } = await leader.client.call("Lease.LeaseGrant", { TTL: 600 });
@@ -43,7 +43,7 @@ async function leaveBehind(leader: ClusterMember): Promise<{ lease: string }> {
   return { lease };
 }
 
-/** Counts the snapshots that others have sent: leadership may move on a busy machine. */
+/** Returns the number of snapshots sent by all members except `late`, since leadership may move on a busy machine. */
 async function snapshotsFor(late: ClusterMember): Promise<number> {
   const counts = await Promise.all(cluster.members.filter((member) => member !== late).map(snapshotsSentBy));
   return counts.reduce((sum, count) => sum + count, 0);
@@ -92,7 +92,7 @@ for (const [newName, leaderName] of [
   ["ours2", "etcd1"],
   ["etcd3", "ours1"],
 ] as const)
-  test(`${newName} joins as a learner by a snapshot of ${leaderName}, and is promoted`, options, async () => {
+  test(`${newName} joins as a learner, gets a snapshot from ${leaderName}, and is promoted`, options, async () => {
     const leader = named(leaderName);
     const { lease } = await leaveBehind(leader);
     const late = await cluster.plan(newName);

@@ -29,7 +29,7 @@ class Writers {
   readonly failures: string[] = [];
   readonly #running: Promise<void>[];
   #isOver = false;
-  /** etcd 3.4 aborts in-flight requests when it stops, whereas etcd-ts completes them. */
+  /** True while a Go member is being replaced. Aborted requests are then expected, because etcd 3.4 does not drain them. */
   isEtcdEnding = false;
 
   constructor(client: EtcdClient) {
@@ -46,7 +46,7 @@ class Writers {
         if (!(error instanceof EtcdError)) throw error;
         // etcd's Raft library returns "raft: stopped" for a proposal that arrives after the node has stopped.
         const isCut = this.isEtcdEnding && (error.code === "unavailable" || error.message === "raft: stopped");
-        // The error of etcd's Raft library during a leadership transfer.
+        // etcd's Raft library returns this error during a leadership transfer.
         const isDropped = error.message === "raft proposal dropped";
         if (!isCut && !isDropped && !ofLeaderChange.has(error.code))
           this.failures.push(`${error.code}: ${error.message}`);
@@ -61,7 +61,7 @@ class Writers {
   }
 }
 
-/** Watches from the first revision with etcd's own client. `keys` lists the keys that it has received, in order. */
+/** Watches from revision 1 with Go etcdctl. The returned `keys()` lists the keys received so far, in order. */
 function watchWithEtcdctl(endpoints: string) {
   const flags = ["--prefix", "--rev", "1", "--endpoints", endpoints];
   const watch = new Program(["etcdctl", "watch", "load/", ...flags], { env: { ...process.env, ETCDCTL_API: "3" } });

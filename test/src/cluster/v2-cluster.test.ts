@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 
-/** How late a key may expire: the election timeout plus the leader's expiry interval. `slackMs` allows for a busy machine. */
+/** Maximum delay of a key's expiry: the election timeout plus the leader's expiry interval. `slackMs` allows for a busy machine. */
 const latestMs = 1_000 + 500;
 const slackMs = 2_000;
 
@@ -51,7 +51,7 @@ function withoutIndex(tree: string): string {
   return tree.slice(tree.indexOf(" "));
 }
 
-test("a write on any member has the same index on all, and is readable there with quorum=true", async () => {
+test("a v2 write on any member can be read on every member with quorum=true, and has the same index everywhere", async () => {
   for (const writer of cluster.members) {
     const { node } = await ask(writer, `/from/${writer.name}`, { value: "x" });
     for (const reader of cluster.members) {
@@ -84,7 +84,7 @@ test("of many concurrent compare-and-swaps on all members, exactly one wins each
   }
 });
 
-test("a TTL expires on time although the leader is killed before then", async () => {
+test("a v2 key with a TTL expires on time even if the leader is killed in the meantime", async () => {
   const leader = await cluster.leader();
   const other = cluster.members.find((member) => member !== leader)!;
   const { node } = await ask(other, "/lock", { value: "held", ttl: "6" });
@@ -101,7 +101,7 @@ test("a TTL expires on time although the leader is killed before then", async ()
   await agree();
 });
 
-test("the tree survives when every member is killed", async () => {
+test("the v2 tree is unchanged after all members are killed and restarted", async () => {
   const held = await agree();
   for (const { process } of cluster.members) await process!.kill("SIGKILL");
   await Promise.all(cluster.members.map((member) => cluster.run(member)));

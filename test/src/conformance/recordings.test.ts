@@ -1,4 +1,4 @@
-/** The committed recordings are compressed, so a diff does not show what they lose or gain. These tests do. */
+/** The committed recordings are compressed, so a diff does not show changes to them. These tests catch unintended changes. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

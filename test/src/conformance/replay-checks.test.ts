@@ -1,4 +1,4 @@
-/** Replays on a real server, from a folder of plain JSON files in which one recorded response is changed. */
+/** Tests the replay itself against a real server, using copies of recordings in which one response is changed. */
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -33,7 +33,7 @@ async function onlyFailureOf([check]: Check[]): Promise<string> {
   return lines.join("\n");
 }
 
-test("a folder without recordings is an error", () => {
+test("grpcChecks() and httpChecks() throw if the folder has no recordings", () => {
   assert.throws(() => grpcChecks({}), /no recordings in/);
   assert.throws(() => httpChecks(["2.3"], {}), /no recordings in/);
 });
@@ -57,7 +57,7 @@ test("a changed HTTP response fails the replay at its step", async () => {
   );
 });
 
-test("selecting an HTTP scenario also replays the one that it follows", async () => {
+test("selecting an HTTP scenario also replays the scenario named in its 'follows' field", async () => {
   copy("http/scenarios", { name: "head" });
   copy("http/scenarios", { name: "post-root", edit: (text) => text.replace("{", '{"follows":"head",') });
   for (const name of ["head", "post-root"]) copy("http/golden/3.4", { name });

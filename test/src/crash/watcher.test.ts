@@ -58,14 +58,14 @@ test("Watcher resumes after the last revision it saw", () => {
 });
 
 const wrong: readonly { name: string; answers: Event[][]; complaint: RegExp }[] = [
-  { name: "a gap", answers: [[{ revision: 3, value: "w:1:" }]], complaint: /revision 3 came after 1/ },
+  { name: "a gap in the revisions", answers: [[{ revision: 3, value: "w:1:" }]], complaint: /revision 3 came after 1/ },
   {
-    name: "a repetition",
+    name: "a repeated revision",
     answers: [[{ revision: 2, value: "w:1:" }], [{ revision: 2, value: "w:2:", version: 2 }]],
     complaint: /revision 2 came again or in two pieces/,
   },
   {
-    name: "revisions that go back within an answer",
+    name: "revisions that decrease within a response",
     answers: [
       [
         { revision: 2, value: "w:1:" },
@@ -75,7 +75,7 @@ const wrong: readonly { name: string; answers: Event[][]; complaint: RegExp }[] 
     ],
     complaint: /revision 2 came after 3/,
   },
-  { name: "a deletion of nothing", answers: [[{ revision: 2 }]], complaint: /deleted at 2 without being there/ },
+  { name: "a delete of a missing key", answers: [[{ revision: 2 }]], complaint: /deleted at 2 without being there/ },
   { name: "a wrong version", answers: [[{ revision: 2, value: "w:1:", version: 2 }]], complaint: /has version 2/ },
   {
     name: "a write that was applied twice",

@@ -1,4 +1,4 @@
-/** Common mistakes in naming the source or the output of a data command. */
+/** Tests how `export`, `diff`, `get` and `ls` handle common mistakes in naming their source or output. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
@@ -74,7 +74,7 @@ describe("mistakes with data commands", () => {
     assert.match(stdout, /"new".*the masked data may differ too/s);
   });
 
-  test("get and ls warn if they find nothing outside the prefix of an export", async () => {
+  test("get and ls with --from EXPORT warn if the requested key lies outside the prefix that was exported", async () => {
     const exported = await etcd.ctl("export app/");
     const warningOf = async (line: string) => (await etcd.run(`${line} --from -`, exported)).stderr;
 

@@ -1,4 +1,4 @@
-/** Restoring an export, and reading a backup without a restore. */
+/** Tests restoring an export, and reading a backup archive without restoring it. */
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { startDataServer } from "./data-server.ts";
 
 const binary = bin("etcd");
 
-/** Version 1 of the format, which every later release must read. */
+/** A sample export in version 1 of the format, which every later release must be able to read. */
 const exported = `{"etcd_export":1,"prefix":"","revision":90}
 {"key":"a","value":"1","create_revision":5,"mod_revision":70,"version":3}
 {"key":"b","value_base64":"AP8=","create_revision":7,"mod_revision":7,"version":1,"lease":"e4c","ttl":3660}

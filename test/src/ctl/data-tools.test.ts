@@ -1,4 +1,4 @@
-/** `ls`, `export`, `import`, `diff` and `get --from`, against this server and against Go's etcd. */
+/** Tests `ls`, `export`, `import`, `diff` and `get --from`, against this server and against Go's etcd. */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { type DataServer, numberedMap, startDataServer } from "./data-server.ts"
 
 const requestBytesMax = 50_000;
 
-/** Runs `action` once, just before any client of this process sends a request that matches. */
+/** Runs `action` once, just before a client in this process calls the RPC `path`. The first `skips` such calls are ignored. */
 function beforeRequest(
   t: TestContext,
   { path, skips = 0 }: { path: string; skips?: number },
@@ -166,7 +166,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
   describe(`ls, export and diff against ${server}`, { skip: skipWithout(binary) }, () => {
     useServer(binary);
 
-    test("ls shows one level with counts, the same from the cluster and from an export", async () => {
+    test("ls lists one directory level with key counts, and prints the same for the cluster and for an export", async () => {
       await etcd.ctl("import -", `${numberedMap("l/big/", 100)}l/big: 1\nl/big0: 1\nl/small/a/b: 1\n"l/\\e": 1`);
 
       const expected = '"l/\\x1b"\nl/big\nl/big/\t100 keys\nl/big0\nl/small/\t1 key\n';
@@ -220,7 +220,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       );
     });
 
-    test("commands with --from SNAPSHOT print the same as against the cluster, and reject a corrupt snapshot", async (t) => {
+    test("export, ls and get with --from SNAPSHOT print the same as against the cluster, and reject a corrupt snapshot", async (t) => {
       const path = join(freshDirectory(t), "snapshot.db");
       const { revision } = JSON.parse(await etcd.ctl("import - -w json", "s/a: 3\ns/b: 1\ns/c: 2\ns/gone: 1"));
       await etcd.client.call(services.Lease.LeaseGrant, { id: 8n, ttl: 600 });

@@ -9,7 +9,7 @@ import { bin, EtcdClient, ServerProcess } from "../harness/index.ts";
 
 const etcdutl = (...args: string[]) => promisify(execFile)(bin("etcdutl"), args);
 
-test("a snapshot of a killed member has the writes that are only in its WAL", async (t) => {
+test("etcdutl export --snapshot of a killed member includes the writes that are only in its WAL", async (t) => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-export-"));
   t.after(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
   const dataDir = join(folder, "data");

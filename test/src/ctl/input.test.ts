@@ -26,7 +26,7 @@ async function run(line: string, more: Omit<CommandLine, "args"> = {}) {
 }
 
 for (const char of "\u000b\u0085\u00a0\u2003\u2028\u3000\ufeff") {
-  test(`U+${char.codePointAt(0)!.toString(16)} does not separate the words of txn and watch`, async () => {
+  test(`U+${char.codePointAt(0)!.toString(16)} does not separate arguments in txn or watch -i input`, async () => {
     const key = `a${char}z`;
     await client.put("m", "keep");
     const { revision } = await client.put(key, "gone");
@@ -50,7 +50,7 @@ test("a put without a value in a txn does not consume the remaining input as its
   assert.equal((await run("txn", { stdin: "\n\nput valueless\n\n\n" })).code, 128);
 });
 
-test("an unknown variable causes a warning without its value", async () => {
+test("an unknown ETCDCTL_ environment variable causes a warning that shows its name but not its value", async () => {
   assert.deepEqual(await run("put a 1", { env: { ETCDCTL_USERNAME: "root:secret" } }), {
     code: 0,
     stdout: "OK\n",
@@ -58,7 +58,7 @@ test("an unknown variable causes a warning without its value", async () => {
   });
 });
 
-test("an invalid boolean in the environment is false, so that nothing is sent without TLS", async () => {
+test("an invalid ETCDCTL_INSECURE_TRANSPORT is treated as false with a warning, so nothing is sent without TLS", async () => {
   const { code, stderr } = await run("put secret 1 --command-timeout 200ms", {
     env: { ETCDCTL_INSECURE_TRANSPORT: "no" },
   });
@@ -74,7 +74,7 @@ test("an etcdctl process reads a key that is not UTF-8 from ETCDCTL_WATCH_KEY, e
   assert.equal(spawnSync("bash", args, { encoding: "latin1" }).stdout, "PUT\ne\xff\nseen\n");
 });
 
-test("a number must not start with an underscore", async () => {
+test("a numeric flag rejects a leading underscore, but accepts underscores after a base prefix such as 0x", async () => {
   assert.deepEqual([(await run("get a --limit _1")).code, (await run("get a --limit 0x_1_0")).code], [1, 0]);
 });
 
@@ -86,7 +86,7 @@ test("2^63 - 1 as a revision or a TTL does not overflow to a negative number", a
   assert.match((await run("txn", { stdin: `mod("a") < "${most}"\n\n\n\n` })).stdout, /^SUCCESS/);
 });
 
-test("a lease of a year is renewed once, not every millisecond", async () => {
+test("lease keep-alive with a TTL of one year sends one renewal and then waits, instead of renewing every millisecond", async () => {
   await client.call(services.Lease.LeaseGrant, { id: 7n, ttl: 365 * 86_400 });
   using keeper = new CtlProcess(["--endpoints", server.endpoint, "lease", "keep-alive", "7"]);
   await keeper.printed(/keepalived/);
@@ -106,7 +106,7 @@ test("a program that cannot be started fails the lock command with a message", a
   );
 });
 
-test("API 2 sends a key that is not UTF-8 as it is", async () => {
+test("with ETCDCTL_API=2, mk creates a key that is not UTF-8, and a second mk of that key fails", async () => {
   const set = (key: string, value: string) =>
     runInProcess({
       args: ["--endpoints", server.endpoint, "mk", Buffer.from(key, "latin1"), value],
@@ -123,7 +123,7 @@ test("a password that is not UTF-8 is refused, not altered", async () => {
 });
 
 // This test enables authentication, so it must come last.
-test("a piped password is the whole line, at every prompt", async () => {
+test("every password prompt takes the whole piped line as the password, including its spaces", async () => {
   const password = " four words\u00a0as one ";
   const v2 = { ETCDCTL_API: "2" };
   await run("user add root", { stdin: `${password}\r\n`, env: v2 });

@@ -1,4 +1,4 @@
-/** What installers do to a data directory before they restart a member, which may still be Go etcd. */
+/** Tests the backup and defrag commands that installers run on a data directory, which may still belong to Go etcd. */
 import assert from "node:assert/strict";
 import { chmodSync, existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ async function backUp(dataDir: string, backupDir: string): Promise<void> {
   assert.equal(code, 0, stderr);
 }
 
-test("a v2 backup during writes has the earlier keys, and leaves the member's temporary files alone", async (t) => {
+test("a v2 backup taken during writes contains all keys written before it, and leaves the member's temporary files alone", async (t) => {
   const binary = bin("etcd");
   const server = await ServerProcess.start({ binary, flags: ["--enable-v2", "--snapshot-count=200"] });
   const put = async (key: string) =>
@@ -46,7 +46,7 @@ test("a v2 backup during writes has the earlier keys, and leaves the member's te
   await restored.stop();
 });
 
-test("etcdutl defrag shrinks the database of Go etcd once it has stopped", { skip: skipWithout(goEtcd) }, async (t) => {
+test("etcdutl defrag shrinks the database of a stopped Go etcd member", { skip: skipWithout(goEtcd) }, async (t) => {
   const dataDir = freshDirectory(t);
   const database = join(dataDir, "member/snap/db");
   const defragment = () => runProgram(bin("etcdutl"), ["defrag", "--data-dir", dataDir, "--timeout=1ms"]);

@@ -70,12 +70,12 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     assert.deepEqual([holder.stdout, holder.stderr], ["started\nterminated\n", "Error: session expired\n"]);
   });
 
-  test("a candidate whose lease has ended never wins, and a leader notices its own loss", options, async () => {
+  test("a candidate with a revoked lease never wins, and a leader exits if its key is deleted", options, async () => {
     using leader = start("elect", "office", "first");
     await leader.printed(/first/);
     using candidate = start("elect", "office", "second");
     const id = await lastLease("office", 2);
-    // The candidate receives the deletions of its predecessor's key and of its own key together.
+    // Pause the candidate, so that it receives the deletions of the leader's key and of its own key together.
     candidate.child.kill("SIGSTOP");
     await client.delete({ prefix: "office/" });
     await client.call(services.Lease.LeaseRevoke, { id });

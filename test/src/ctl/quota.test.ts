@@ -1,4 +1,4 @@
-/** Usage, quotas and rate limits on real members, through `etcdctl`, the client library and HTTP. */
+/** Tests usage, quotas and rate limits on real members, through `etcdctl`, the client library and HTTP. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -26,7 +26,7 @@ async function etcdctl(endpoint: string, line: string): Promise<string> {
   return new TextDecoder().decode(stdout) + stderr;
 }
 
-test("top sums all members; a Go etcd learner blocks new quotas, and catches up only once existing quotas are deleted", {
+test("top counts the watches of all members; a Go etcd learner blocks new quotas, and catches up only once quotas are deleted", {
   skip: skipWithout("etcd"),
 }, async (t) => {
   const cluster = new ProcessCluster();
@@ -43,7 +43,7 @@ test("top sums all members; a Go etcd learner blocks new quotas, and catches up 
   const stream = watcher.stream(services.Watch.Watch);
   void stream.send({ createRequest: watchOf("a") });
   await stream.next();
-  // One watch at each member: that of `top` and the one above.
+  // Expect two watches: the one that `top` opens on the first member, and the one created above on the second.
   await eventually("top shows both watches", async () =>
     /address │ 127\.0\.0\.1 │.* 2 │/.test(await etcdctl(first, "top --once")) ? true : undefined,
   );
@@ -117,7 +117,7 @@ test("quotas and rate limits need root, apply on every API, survive a crash and 
   );
 });
 
-test("a list inside a transaction that may write counts as read bytes", async (t) => {
+test("a range read inside a read-write transaction counts toward the rate limit on read bytes", async (t) => {
   const server = await ServerProcess.start({ binary: bin("etcd") });
   t.after(() => server.stop());
   using client = new EtcdClient({ endpoints: server.endpoint });

@@ -1,4 +1,4 @@
-/** `etcdctl rollback` against this server and against Go's etcd, both with small request limits. */
+/** Tests `etcdctl rollback` against this server and against Go's etcd, both with small request limits. */
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";
@@ -46,7 +46,7 @@ for (const binary of [ownBinary, "etcd"]) {
     });
     after(() => etcd.stop());
 
-    test("prints a quoted diff and changes nothing with --dry-run, and otherwise restores only the prefix", async () => {
+    test("rollback --dry-run prints a quoted diff and changes nothing, and a real rollback restores only the prefix", async () => {
       await etcd.put("a/same", "1");
       await etcd.put("a/\xff\n", "\x1b[0m");
       const revision = await etcd.put("a/changed", "old");
@@ -69,7 +69,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.match((await etcd.rollback("a/", "--to-revision", revision)).stdout, /^Nothing to roll back/);
     });
 
-    test("restores more keys and bytes than a transaction takes, and a value that only fits a plain put", async () => {
+    test("rollback restores more data than fits in one transaction, and a value so large that it needs a plain put", async () => {
       await Promise.all(Array.from({ length: 150 }, (_, i) => etcd.put(`b/${i}`, "v".repeat(40 * i))));
       const longKey = `b/${"k".repeat(200)}`;
       const revision = await etcd.put(longKey, "x".repeat(requestBytesMax - longKey.length - 50));
@@ -79,7 +79,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.deepEqual(await etcd.contentOf("b/"), wanted);
     });
 
-    test("attaches keys to their lease again, and skips those whose lease is gone unless asked", async () => {
+    test("rollback --include-leased reattaches keys to their leases; a key whose lease is gone needs --restore-expired", async () => {
       for (const id of [1n, 2n]) await etcd.client.call(services.Lease.LeaseGrant, { id, ttl: 600 });
       await etcd.put("c/alive", "1", 1n);
       const revision = await etcd.put("c/gone", "2", 2n);
@@ -92,7 +92,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.deepEqual(await etcd.contentOf("c/"), ["c/alive 1 1", "c/gone 2 0"]);
     });
 
-    test("neither frees a held lock nor brings back a released one, unless asked", async () => {
+    test("rollback neither deletes nor recreates keys with a live lease, such as locks, without --include-leased", async () => {
       await etcd.client.call(services.Lease.LeaseGrant, { id: 3n, ttl: 600 });
       await etcd.put("f/config", "1");
       const revision = await etcd.put("f/released", "", 3n);
@@ -105,7 +105,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.deepEqual(await etcd.contentOf("f/"), ["f/config 1 0", "f/released  3"]);
     });
 
-    test("does not overwrite a key that another client writes during the rollback", async () => {
+    test("rollback does not overwrite a key that another client writes while it runs", async () => {
       await Promise.all(Array.from({ length: 40 }, (_, i) => etcd.put(`d/${i}`, "old")));
       const revision = await etcd.put("d/z", "old");
       await etcd.remove("d/");
@@ -123,7 +123,7 @@ for (const binary of [ownBinary, "etcd"]) {
       assert.equal((await etcd.contentOf("d/")).length, 41);
     });
 
-    test("explains a missing, future or compacted revision, and an empty prefix", async () => {
+    test("rollback fails with advice for a missing, future or compacted revision, and for an empty prefix without --all", async () => {
       const revision = await etcd.put("e/1", "1");
       await etcd.client.call(services.KV.Compact, { revision });
       assert.match((await etcd.rollback("e/")).stderr, /needs --to-revision/);

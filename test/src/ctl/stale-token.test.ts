@@ -11,7 +11,7 @@ import { CtlProcess } from "./ctl-process.ts";
 const binary = bin("etcd");
 const ttl = 15;
 
-/** A member with authentication, a proxy in front of it, and ways to run commands and to make every token stale. */
+/** Starts a member with authentication and a proxy for it. Returns helpers that run etcdctl and invalidate all tokens. */
 async function createCluster(t: TestContext, tokenKind: "simple" | "jwt") {
   const folder = mkdtempSync(join(tmpdir(), "etcd-tokens-"));
   writeFileSync(join(folder, "key"), "a secret that signs the tokens of this test");
@@ -38,7 +38,7 @@ async function createCluster(t: TestContext, tokenKind: "simple" | "jwt") {
     started.push(new CtlProcess(["--endpoints", at, "--user=root:secret", ...line.split(" ")]));
     return started.at(-1)!;
   };
-  /** A changed role outdates a JWT, and a restart loses a simple token. The restart also breaks every stream. */
+  /** Adds a role, which invalidates JWTs, and restarts the member, which invalidates simple tokens and breaks every stream. */
   const invalidateTokens = async (): Promise<void> => {
     await root.access.addRole("another");
     await server.kill();
@@ -47,7 +47,7 @@ async function createCluster(t: TestContext, tokenKind: "simple" | "jwt") {
   return { endpoint, proxy, root, run, started, invalidateTokens };
 }
 
-/** Waits until the remaining time of a lease goes up. */
+/** Waits until the remaining TTL of a lease increases, which shows that it was renewed. */
 async function renewal(client: EtcdClient, id: bigint): Promise<void> {
   let least = Number.POSITIVE_INFINITY;
   await eventually(`lease ${id} is renewed`, async () => {
@@ -57,9 +57,9 @@ async function renewal(client: EtcdClient, id: bigint): Promise<void> {
   });
 }
 
-describe("long-running commands log in again", { concurrency: true }, () => {
+describe("long-running etcdctl commands", { concurrency: true }, () => {
   for (const tokenKind of ["simple", "jwt"] as const) {
-    test(`with ${tokenKind} tokens`, { timeout: 120_000 }, async (t) => {
+    test(`long-running commands log in again when ${tokenKind} tokens go stale`, { timeout: 120_000 }, async (t) => {
       const { endpoint, proxy, root, run, started, invalidateTokens } = await createCluster(t, tokenKind);
       await root.put("from/a", "before");
       const watchers = [endpoint, proxy.endpoint].map((at) => run("watch from/a --rev 1", at));

@@ -12,7 +12,7 @@ import type { Message } from "./etcd-client.ts";
 const reported = { problems: 1, excused: 0 };
 const excused = { problems: 0, excused: 1 };
 
-/** A bystander with a TTL of 2 s, and its only member. The member never finds the lock's key. */
+/** A bystander with a TTL of 2 s, and its only member. Every read of the lock's key returns nothing, so the lock looks lost. */
 class Scene {
   readonly view: BystanderView;
   readonly lease: BystanderLease;
@@ -55,7 +55,7 @@ class Scene {
 }
 
 describe("a lost lock", () => {
-  it("is excused after the bystander was paused for longer than the TTL", async (t) => {
+  it("a lost lock is excused after the bystander was paused for longer than the TTL", async (t) => {
     const scene = new Scene(t);
     await scene.run(1_000);
     scene.nowMs += 2_500;
@@ -64,7 +64,7 @@ describe("a lost lock", () => {
     assert.deepEqual(scene.verdict, excused);
   });
 
-  it("is reported within the TTL of an acknowledged renewal, even after a pause", async (t) => {
+  it("a lock that is lost within the TTL of an acknowledged renewal is reported, even after a pause", async (t) => {
     const scene = new Scene(t);
     await scene.run(1_000);
     scene.nowMs += 1_000;
@@ -73,7 +73,7 @@ describe("a lost lock", () => {
     assert.deepEqual(scene.verdict, reported);
   });
 
-  it("is reported if the late renewal was acknowledged, and all later ones were on time", async (t) => {
+  it("a lost lock is reported if the renewal that a pause delayed was acknowledged, and all later ones were sent on time", async (t) => {
     const scene = new Scene(t);
     await scene.run(1_000);
     scene.nowMs += 1_000;
@@ -85,7 +85,7 @@ describe("a lost lock", () => {
     assert.deepEqual(scene.verdict, reported);
   });
 
-  it("is excused if only a renewal from before the pause was acknowledged after it", async (t) => {
+  it("a lock lost after a long pause is excused if the only acknowledgement since then is for a renewal sent before the pause", async (t) => {
     const scene = new Scene(t);
     scene.isResponding = false;
     await scene.run(600);
@@ -100,7 +100,7 @@ describe("a lost lock", () => {
 
 describe("a slow put of the lock's key", () => {
   for (const name of ["NOT_FOUND", "PERMISSION_DENIED"] as const) {
-    it(`delays no renewal, and does not excuse ${name}`, async (t) => {
+    it(`a slow put of the lock's key delays no lease renewal, and its failure with ${name} is reported`, async (t) => {
       const scene = new Scene(t);
       let fail = (_: unknown) => {};
       scene.put = () => new Promise((_, reject) => (fail = reject));
@@ -116,8 +116,8 @@ describe("a slow put of the lock's key", () => {
 
 describe("a watch that is canceled by a compaction", () => {
   for (const [title, compactRevision, verdict] of [
-    ["is excused if its next revision is gone", 12, excused],
-    ["is reported if its next revision is the oldest that remains", 11, reported],
+    ["a canceled watch is excused if its next revision was compacted", 12, excused],
+    ["a canceled watch is reported if its next revision is the oldest that remains", 11, reported],
   ] as const) {
     it(title, (t) => {
       const scene = new Scene(t);
@@ -130,7 +130,7 @@ describe("a watch that is canceled by a compaction", () => {
 });
 
 describe("the bystander's record", () => {
-  it("counts tolerated outages and its own pauses", (t) => {
+  it("BystanderView counts an UNAVAILABLE error as an outage, not a problem, and measures how long it was paused", (t) => {
     const scene = new Scene(t);
     scene.view.failed("put", { code: status.UNAVAILABLE });
     scene.nowMs += 1_000 + 2 * tickMs;
@@ -140,7 +140,7 @@ describe("the bystander's record", () => {
     assert.equal(scene.view.pausedMs, 1_000);
   });
 
-  it("excuses at most 100 losses, and reports further ones as problems", (t) => {
+  it("BystanderView excuses at most 100 losses, and reports further ones as problems", (t) => {
     const scene = new Scene(t);
     for (let count = 0; count < 101; count++) scene.view.excuse("loss");
 

@@ -11,13 +11,13 @@ const start = (prefix: string) => Bystander.start({ endpoints: [cluster.endpoint
 describe("Bystander", { concurrency: true }, () => {
   after(() => cluster.stop());
 
-  it("renews its lease, receives events and reports no problem on an undisturbed cluster", async () => {
+  it("the bystander renews its lease, receives events and reports no problem on an undisturbed cluster", async () => {
     const { problems, renewalCount, eventCount } = await (await start("a/")).stop();
     assert.deepEqual(problems, []);
     assert.ok(renewalCount > 0 && eventCount > 0);
   });
 
-  it("reports a lost lock, and a gap in its events", async () => {
+  it("the bystander reports a lost lock and a missed event when another client deletes its keys", async () => {
     const bystander = await start("b/");
     await client.call("KV.DeleteRange", { key: Buffer.from("b/"), rangeEnd: Buffer.from("b0") });
     const { problems } = await bystander.stop();

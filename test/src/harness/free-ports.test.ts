@@ -13,7 +13,7 @@ const rival = `
   process.stdin.resume();
 `;
 
-test("ports are free, outside the ephemeral range, and not shared with another process that uses freePorts()", async (t) => {
+test("freePorts() returns ports from 10000 to 14999, and never gives the same port to two processes", async (t) => {
   const others = Array.from({ length: 2 }, () => {
     const child = spawn(process.execPath, ["--input-type=module", "--eval", rival], {
       stdio: ["pipe", "pipe", "inherit"],
@@ -27,7 +27,7 @@ test("ports are free, outside the ephemeral range, and not shared with another p
 });
 
 test("port 10080, to which fetch and browsers refuse to connect, is never chosen", async () => {
-  // This process ID starts the search at 10050.
+  // With a process ID of 1, freePorts() starts searching at port 10050.
   const script = `
     Object.defineProperty(process, "pid", { value: 1 });
     const { freePorts } = await import("${module}");

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { deflateRawSync } from "node:zlib";
 import { encodePod, podKey } from "./kubernetes-objects.ts";
 
-test("pods have distinct keys, and the size and redundancy of real ones", () => {
+test("generated pods have distinct keys, and the size and compression ratio of real pods", () => {
   const numbers = Array.from({ length: 2000 }, (_, pod) => pod);
   assert.equal(new Set(numbers.map((pod) => Buffer.from(podKey(pod)).toString())).size, numbers.length);
   for (const pod of numbers.filter((pod) => pod % 20 === 0)) {
@@ -14,7 +14,7 @@ test("pods have distinct keys, and the size and redundancy of real ones", () => 
   }
 });
 
-test("a pod depends only on its number and version", () => {
+test("encodePod() returns the same bytes for the same number and version, and different bytes for another version", () => {
   assert.deepEqual(encodePod(7, 1), encodePod(7, 1));
   assert.notDeepEqual(encodePod(7, 1), encodePod(7, 2));
 });

@@ -14,7 +14,7 @@ for (const [name, details, expected] of [
   ["UNKNOWN", "Cannot read properties of undefined (reading 'stopped')", false],
   ["UNKNOWN", "auth: invalid auth token", false],
 ] as const) {
-  it(`${name} "${details}" is ${expected ? "an" : "no"} outage`, () => {
+  it(`${name} "${details}" is ${expected ? "an" : "not an"} outage`, () => {
     assert.equal(isOutage({ code: status[name], details }), expected);
   });
 }

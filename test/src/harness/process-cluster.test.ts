@@ -5,7 +5,7 @@ import { freshDirectory } from "../process/index.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import { runProgram } from "./program.ts";
 
-test("a failed bootstrap reports the member's error and leaves no directory", async (t) => {
+test("ProcessCluster.start() rejects and leaves no directory if a member exits during startup", async (t) => {
   const parentDir = freshDirectory(t);
   const flagsOf = (name: string) => (name === "m2" ? ["--no-such-flag"] : []);
 
@@ -34,7 +34,7 @@ test("the directory of a cluster that was never stopped is removed at exit", asy
   assert.equal(existsSync(stdout), false);
 });
 
-test("a member's client reaches a member with a self-signed certificate", async (t) => {
+test("with isSecure, the harness's client connects to a member that has a self-signed certificate", async (t) => {
   const cluster = await ProcessCluster.start(1, { isSecure: true });
   t.after(() => cluster.stop());
 

@@ -115,7 +115,7 @@ test("a fixture opens once, outlives a failed check, and closes after the last c
   assert.match(output, /ok {6}b .*\nclosed\n.*\ndemo: 1 passed, 1 failed\n$/);
 });
 
-test("checks overlap up to the limit, except for exclusive ones", async (t) => {
+test("up to --jobs checks run concurrently, but a check with isExclusive runs alone", async (t) => {
   const { output } = await run(
     t,
     `let active = 0;
@@ -128,7 +128,7 @@ test("checks overlap up to the limit, except for exclusive ones", async (t) => {
   assert.match(output, /demo: 4 passed, 0 failed/);
 });
 
-test("checks of one lane never overlap", async (t) => {
+test("checks with the same lane never run concurrently", async (t) => {
   const { output } = await run(
     t,
     `let active = 0;
@@ -140,13 +140,13 @@ test("checks of one lane never overlap", async (t) => {
   assert.match(output, /demo: 2 passed, 0 failed/);
 });
 
-test("evidence that a check saves is kept with the logs", async (t) => {
+test("a folder from createArtifactsFolder() is kept with the logs when its check fails", async (t) => {
   const { kept } = await run(t, `return [{ name: "a", run() { createArtifactsFolder("history"); assert.fail(); } }];`);
 
   assert.match(readdirSync(kept).join(), /history-/);
 });
 
-test("a wrong command line runs nothing and exits with code 2", async (t) => {
+test("a suite with an invalid command line runs nothing and exits with code 2", async (t) => {
   const { code, output, dir } = await run(t, `return [{ name: "a", run() {} }];`, { args: ["--only", "b"] });
 
   assert.equal(output, 'demo: --only "b" matches none of the names that --list prints\n');

@@ -18,7 +18,7 @@ async function select(args: readonly string[], checks = demoChecks): Promise<str
   return selected.map(({ check, parts }) => [check.name, ...parts].join("/"));
 }
 
-test("without options, all checks run except those on demand", async () => {
+test("without options, all checks run except those with isOnDemand", async () => {
   assert.deepEqual(await select([]), ["npm, git", "pnpm, git", "round"]);
 });
 
@@ -36,7 +36,7 @@ test("--only selects parts of a check, unless it also names the whole check", as
   assert.deepEqual(await select(["--only", "the leader,round"]), ["round"]);
 });
 
-test("options have the type of their defaults", async () => {
+test("each command-line option is parsed as the type of its default value", async () => {
   let seen: unknown;
   const checks = (context: object) => {
     seen = context;
@@ -68,9 +68,9 @@ const mistakes: readonly [string[], RegExp][] = [
 ];
 
 for (const [args, message] of mistakes)
-  test(`${JSON.stringify(args)} is an error`, () => assert.rejects(select(args), message));
+  test(`planSuite() rejects ${JSON.stringify(args)}`, () => assert.rejects(select(args), message));
 
-test("a suite without checks, or with two of one name, is an error", async () => {
+test("planSuite() rejects a suite that has no checks, or two checks with the same name", async () => {
   await assert.rejects(select([], []), /select no check/);
   await assert.rejects(select([], [...demoChecks, { name: "slow", run }]), /two checks are named "slow"/);
 });

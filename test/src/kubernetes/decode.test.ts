@@ -1,4 +1,4 @@
-/** `etcdctl --decode` on what a real kube-apiserver has stored, compared with what kubectl prints. */
+/** Runs `etcdctl --decode` on objects that a real kube-apiserver has stored, and compares the output with kubectl's. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
@@ -56,7 +56,7 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
   });
 
   test("every stored object decodes to what kubectl prints", async (t) => {
-    // The API does not serve allocations of ports and addresses.
+    // Skip RangeAllocation objects (allocated ports and IP addresses), which the Kubernetes API does not serve.
     const stored = (await storedObjects()).filter(({ kind }) => kind !== "RangeAllocation");
     const kinds = new Set<string>(stored.map(({ kind }) => kind));
     const { items } = JSON.parse(await kubectl(`get ${[...kinds].join()} -A -o json --show-managed-fields`));
@@ -74,7 +74,7 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
     assert.ok(kindCount >= 25);
   });
 
-  test("no Secret and no control character is printed, and Kubernetes refuses a masked Secret", async () => {
+  test("get --decode prints neither Secret data nor control characters, and kubectl apply rejects a masked Secret", async () => {
     await etcdctl("put", "plain\x1b[2J", "\x1b]0;title\x07");
     const output = await etcdctl("get", "", "--prefix", "--decode");
     assert.doesNotMatch(output, /hunter2|aHVudGVyMg|(?!\n)\p{Cc}/u);
@@ -83,7 +83,7 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
     await assert.rejects(kubectl("apply -f -", masked), /illegal base64/);
   });
 
-  test("a deleted Deployment is recovered from a snapshot file with one pipeline", async () => {
+  test("a deleted Deployment is recovered by piping get --from SNAPSHOT --decode into kubectl apply", async () => {
     const specOf = async () => JSON.parse(await kubectl("get deployment web -o json")).spec;
     const original = await specOf();
     const snapshot = join(dir, "nightly.db");
@@ -98,7 +98,7 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
     assert.deepEqual(await specOf(), original);
   });
 
-  test("watch and history show the fields of a scaled Deployment", async () => {
+  test("watch --decode and history --decode show the new replica count of a scaled Deployment", async () => {
     const { header } = JSON.parse(await etcdctl("get", deploymentKey, "-w", "json"));
     const watch = new Program(etcdctlLine("watch", deploymentKey, "--decode", `--rev=${header.revision + 1}`));
     try {

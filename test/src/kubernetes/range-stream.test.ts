@@ -1,6 +1,6 @@
 /**
  * From 1.37 on, kube-apiserver fills its watch cache with one RangeStream over a resource's prefix, then watches from the next revision.
- * The kube-apiserver of CI is older, so this test makes those calls.
+ * The kube-apiserver of CI is older, so this test makes those calls itself.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ import { bin, ServerProcess } from "../harness/index.ts";
 const pods = { key: Buffer.from("/registry/pods/"), rangeEnd: Buffer.from("/registry/pods0") };
 const keys = Array.from({ length: 200 }, (_, index) => `/registry/pods/default/pod-${1000 + index}`);
 
-test("RangeStream reads one revision despite writes, a watch from the next one sees them, and a compacted one is refused", async (t) => {
+test("RangeStream omits concurrent writes, which a watch from the next revision sees, and it rejects a compacted revision", async (t) => {
   const server = await ServerProcess.start({ binary: bin("etcd") });
   const client = new EtcdClient({ endpoints: server.endpoint });
   t.after(() => client.close());

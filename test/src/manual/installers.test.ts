@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readText } from "../tidy/index.ts";
 
-test("the migration guide opens with the supervisors that read member/snap/db", () => {
+test("the first section of docs/migration.md warns about Gardener, k0s, Talos and RKE2, which read member/snap/db", () => {
   const [, firstSection = ""] = readText("docs/migration.md")!.split(/^## /m);
 
   for (const name of ["Gardener", "k0s", "Talos", "RKE2"])

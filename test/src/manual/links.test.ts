@@ -1,4 +1,4 @@
-/** Every relative link in a Markdown file, and every page of the manual that code, alerts or the chart name, must exist, with its anchor. */
+/** Checks the file and anchor of every relative Markdown link, and of every docs/ path in code, alerts or the Helm chart. */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join, posix } from "node:path";

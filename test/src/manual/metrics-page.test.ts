@@ -30,7 +30,10 @@ A member serves these metrics at \`/metrics\`. See [monitoring](monitoring.md#pr
 | other \`go_memstats_*\` | \`nodejs_heap_size_used_bytes\`, \`nodejs_heap_size_total_bytes\`, \`nodejs_external_memory_bytes\` |
 `;
 
-/** A metric belongs to the first section that matches. Any other `etcd_NAME_…` family gets a section of its own. */
+/**
+ * The page's section titles, each with a pattern for metric names. A metric belongs to the first section that matches.
+ * Any other `etcd_NAME_…` family gets a section of its own.
+ */
 const sections: readonly (readonly [string, RegExp])[] = [
   ["Disk space", /^etcd_server_(quota_backend|auto_defrag|auto_disarm)/],
   ["Quotas and rate limits", /^etcd_server_(prefix_quota|rate_limit)/],
@@ -47,7 +50,7 @@ function sectionOf(name: string): string {
   return sections.find(([, pattern]) => pattern.test(name))?.[0] ?? family.charAt(0).toUpperCase() + family.slice(1);
 }
 
-/** Returns the declarations of one name as one table row. */
+/** Returns the table row of a metric, with the labels of all its declarations merged. */
 function rowText(name: string, all: readonly MetricDeclaration[]): string {
   const same = all.filter((metric) => metric.name === name);
   const labels = [...new Set(same.flatMap((metric) => metric.labels))].map((label) => `\`${label}\``);
@@ -88,12 +91,12 @@ test("docs/metrics.md has every metric that a real member serves, with its type"
   );
 });
 
-test("a metric whose name cannot be evaluated is reported with its location", () => {
+test("findMetricDeclarations() throws with the file and line if it cannot statically evaluate a metric's name", () => {
   const source = `import { name } from "./names.ts";\nmetrics.counter({ name, help: "Calls." });`;
   assert.throws(() => findMetricDeclarations("calls.ts", source), /calls\.ts:2: cannot evaluate `name`/);
 });
 
-test("a member serves the Node metrics that replace Go's in docs/metrics.md", async (t) => {
+test("a member serves every nodejs_* metric that docs/metrics.md names as a replacement for a Go metric", async (t) => {
   const server = await ServerProcess.start({ binary: join(repositoryRoot, "bin/etcd") });
   t.after(() => server.stop());
 

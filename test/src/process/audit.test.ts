@@ -1,4 +1,4 @@
-/** The audit log of real processes. `AUDIT_KILLS=20` makes the run with leader changes longer. */
+/** Tests the audit log of real processes. `AUDIT_KILLS` sets how often the failover test kills the leader (default 1). */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -91,7 +91,7 @@ test("requests on every API are written to the audit log, with the user and with
   await watch.send({ createRequest: WatchCreateRequest.create({ key: Buffer.from("k") }) });
   await watch[Symbol.asyncIterator]().next();
   eve.close();
-  // The response to a watch does not wait for its line.
+  // A watch response can be sent before its audit line is written.
   await eventually("the watch has a line", async () => /"op":"watch".*\n/.test(textIn(cwd)) || undefined);
   assert.deepEqual(newLines(), [
     "root grpc KV/Put put:k ok",
@@ -122,7 +122,7 @@ test("history --who finds the audit record of a transaction that was applied but
   using client = new EtcdClient({ endpoints: endpoint });
   await client.put("big/value", "v".repeat(1_500_000));
   const put = (key: string) => ({ request_put: { key, value: "v" } });
-  // A range between two writes to it is read while the transaction is applied.
+  // Writes into the range before and after the reads force the server to do the reads while it applies the transaction.
   const ranges = Array.from({ length: 400 }, () => ({ request_range: { key: "big/", range_end: "big0" } }));
   const body = JSON.stringify({ success: [put("big/first"), ...ranges, put("big/last")] });
   const response = await fetch(`http://${endpoint}/v3/kv/txn?encoding=utf8`, { method: "POST", body });
@@ -131,7 +131,7 @@ test("history --who finds the audit record of a transaction that was applied but
     assert.match(await ctl(endpoint, `history ${key} --who`), /Z\t-\t-\t127\.0\.0\.1\n$/, key);
 });
 
-test("the audit log can go to standard output, and includes reads on request", async (t) => {
+test("the audit log can go to standard output, and includes reads with --audit-log-reads", async (t) => {
   const server = await start(t, ["--audit-log", "stdout", "--audit-log-reads"]);
   await ctl(server.endpoint, "get k");
   await eventually("the line is printed", async () => server.output.includes('[{"op":"get","key":"k"}]') || undefined);
@@ -142,7 +142,7 @@ test("the audit log can go to standard output, and includes reads on request", a
   assert.match(await ctl(server.endpoint, "history k --who"), /--who needs an audit log/);
 });
 
-test("every acknowledged write has exactly one line, while leaders are killed and files are rotated", async (t) => {
+test("every acknowledged write has exactly one audit line, while leaders are killed and files are rotated", async (t) => {
   const folder = freshDirectory(t);
   const cluster = new ProcessCluster({ flags: ["--audit-log-max-size", "1", "--audit-log-max-backups", "0"] });
   t.after(() => cluster.stop());
@@ -199,7 +199,7 @@ const withLogrotate = {
   skip: skipWithout(logrotate),
 };
 for (const recipe of ["create", "nocreate", "copytruncate"])
-  test(`logrotate with compress and ${recipe} loses no line, and its files are searched`, withLogrotate, async (t) => {
+  test(`logrotate with compress and ${recipe} loses no line, and --who reads old files`, withLogrotate, async (t) => {
     const folder = freshDirectory(t);
     const settings = freshDirectory(t);
     const path = join(folder, "audit.log");

@@ -10,7 +10,7 @@ import { freshDirectory } from "./start-member.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const binary = join(root, "bin/etcd");
 
-test("--version and a metric report the package's version and the commit, and /version the etcd release", async (t) => {
+test("--version and etcd_ts_build_info report the package version and commit, and /version reports the etcd release", async (t) => {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const { stdout } = await runProgram(binary, ["--version"]);
   assert.ok(stdout.endsWith(`etcd-ts Version: ${version}\n`), stdout);

@@ -1,6 +1,6 @@
 /**
- * One table of certificates against the member, the proxy, the tools and the client. To check the table itself, set `ETCD_TS_PEER` to
- * the path of a Go etcd with its `etcdctl` in the same folder.
+ * Tests that the member, the proxy, etcdctl and the client accept exactly the valid certificates of one shared table.
+ * To check the table itself, set `ETCD_TS_PEER` to the path of a Go etcd with its `etcdctl` in the same folder.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -22,7 +22,7 @@ const table = makeCertificateTable(dir);
 const ordinary = table[0]!;
 const ca = table.map(({ trusted }) => trusted).join("");
 const files = { ca: save("ca.pem", ca), cert: save("own.pem", ordinary.cert), key: save("own.key", ordinary.key) };
-/** Lets the test's own end present weak certificates. */
+/** An OpenSSL cipher string that lets the test's side of a connection present weak certificates. */
 const ciphers = "DEFAULT:@SECLEVEL=0";
 
 const member = await ServerProcess.start({ binary: bin("etcd") });
@@ -33,7 +33,7 @@ function save(name: string, content: string): string {
   return join(dir, name);
 }
 
-/** The case for the next connection to `front`, and whether a client has sent data to a server with that certificate. */
+/** The certificate that `front` presents on its next connection, and whether the client accepted it by sending data. */
 let trial: { next: CertificateCase | undefined; hasData: boolean } = { next: undefined, hasData: false };
 
 /** Terminates TLS for the member. A client that retries gets the ordinary certificate, so none waits for a timeout. */
@@ -103,9 +103,9 @@ const getWith = (trusted: string) => [
   "a",
 ];
 
-test("a member accepts exactly the valid clients", () => checkMember(bin("etcd")));
+test("a member accepts exactly the valid client certificates", () => checkMember(bin("etcd")));
 
-test("a proxy accepts exactly the valid clients", async (t) => {
+test("a proxy accepts exactly the valid client certificates", async (t) => {
   const tls = ["--cert-file", files.cert, "--key-file", files.key, "--trusted-ca-file", files.ca];
   const proxy = await startProxy(["--endpoints", member.endpoint, ...tls]);
   t.after(() => proxy.stop());
@@ -113,7 +113,7 @@ test("a proxy accepts exactly the valid clients", async (t) => {
   await checkListener(proxy.endpoint);
 });
 
-test("a proxy accepts exactly the valid servers, as its CA file changes", async (t) => {
+test("a proxy accepts exactly the valid server certificates, and reloads its CA file when it changes", async (t) => {
   const proxy = await startProxy(["--endpoints", frontUrl, "--cacert", save("trusted.pem", "")]);
   t.after(() => proxy.stop());
 
@@ -123,16 +123,16 @@ test("a proxy accepts exactly the valid servers, as its CA file changes", async 
   });
 });
 
-test("the client accepts exactly the valid servers", () =>
+test("the client accepts exactly the valid server certificates", () =>
   checkDialer(async (trusted) => {
     const client = new EtcdClient({ endpoints: frontUrl, tls: { ca: trusted } });
     await client.get("a").finally(() => client.close());
   }));
 
-test("etcdctl accepts exactly the valid servers", () =>
+test("etcdctl accepts exactly the valid server certificates", () =>
   checkDialer((trusted) => runInProcess({ args: getWith(trusted) })));
 
-test("etcdctl for v2 accepts exactly the valid servers", () =>
+test("etcdctl with ETCDCTL_API=2 accepts exactly the valid server certificates", () =>
   checkDialer((trusted) => {
     const args = [
       "--endpoints",
@@ -157,8 +157,8 @@ test("etcdctl trusts the system's CAs by default, and reads a CA file from a pip
 
 const goEtcd = process.env["ETCD_TS_PEER"];
 if (goEtcd !== undefined) {
-  test("Go etcd accepts exactly the valid clients", () => checkMember(goEtcd));
+  test("Go etcd accepts exactly the valid client certificates", () => checkMember(goEtcd));
 
-  test("Go etcdctl accepts exactly the valid servers", () =>
+  test("Go etcdctl accepts exactly the valid server certificates", () =>
     checkDialer((trusted) => runProgram(join(dirname(goEtcd), "etcdctl"), getWith(trusted))));
 }

@@ -10,7 +10,7 @@ import { makeCa, makeCert } from "./make-certificates.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "etcd-client-tls-"));
 const pem = (name: string): string => join(dir, `${name}.pem`);
-/** Flags of member and proxy for their clients, who must present a certificate. */
+/** TLS flags for the client listeners of the member and the proxy. Clients must present a certificate. */
 const served = `--cert-file ${pem("member")} --key-file ${pem("member-key")} --trusted-ca-file ${pem("ca")}`.split(" ");
 let etcd: EtcdProcess | undefined;
 let url: string;

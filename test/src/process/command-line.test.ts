@@ -15,7 +15,7 @@ test("--version and --help print to stdout and exit with 0", async (t) => {
   assert.match(help.stdout, /--listen-client-urls/);
 });
 
-test("an unknown flag is refused with its name and the usage, exit code 2", async () => {
+test("etcd exits with code 2 for an unknown flag, and prints the flag's name", async () => {
   const etcd = new EtcdProcess(["--data-dri", "x"]);
   assert.deepEqual(await etcd.exited, { code: 2, signal: null });
   assert.match(etcd.stderr, /flag provided but not defined: -data-dri/);

@@ -1,4 +1,4 @@
-/** The commands as long-running processes: signals, and an installation that disappears while they run. */
+/** Tests how long-running commands handle signals, and the removal of their installation while they run. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -30,7 +30,7 @@ test("every launcher handles SIGUSR1 before its command runs", async (t) => {
     assert.equal((await runProgram(process.execPath, [join(launchers, name)])).stdout, "1\n", name);
 });
 
-test("an inspector that SIGUSR1 opened while Node started is closed, and one from --inspect is not", async (t) => {
+test("the launcher closes an inspector that SIGUSR1 opened during Node's startup, but not one opened by --inspect", async (t) => {
   const launchers = launchersOf(t, printInspector);
   const early = join(launchers, "early.cjs");
   writeFileSync(early, 'process.kill(process.pid, "SIGUSR1"); while (!require("node:inspector").url());');
@@ -40,7 +40,7 @@ test("an inspector that SIGUSR1 opened while Node started is closed, and one fro
   assert.match((await run("--inspect=0")).stdout, /^ws:/);
 });
 
-test("an inspector that SIGUSR1 opened while the server's Node started does not serve its secret URL", async (t) => {
+test("an inspector that SIGUSR1 opened during the server's startup does not reveal its secret URL at /json/list", async (t) => {
   const launchers = launchersOf(t, "");
   const early = join(launchers, "early.mjs");
   writeFileSync(
@@ -79,7 +79,7 @@ test("a member, a proxy and a gateway ignore stray signals, and SIGQUIT prints d
   }
 });
 
-test("an embedded member leaves the signals of its host alone", async () => {
+test("an embedded member installs no signal handlers in its host process", async () => {
   const program = `
     const { EtcdServer } = await import("etcd-ts");
     const server = await EtcdServer.start();
@@ -90,7 +90,7 @@ test("an embedded member leaves the signals of its host alone", async () => {
   assert.equal(stdout, "[]\n", stderr);
 });
 
-/** Returns an installation whose libraries are reached through a link, given `--preserve-symlinks`. */
+/** Copies `paths` into a new folder with a symlink to `node_modules`, and returns the folder. Run it with `--preserve-symlinks`. */
 function install(t: TestContext, paths: readonly string[]): string {
   const folder = freshDirectory(t);
   for (const path of ["package.json", ...paths]) cpSync(join(root, path), join(folder, path), { recursive: true });
@@ -118,7 +118,7 @@ test("a member whose installation was removed hashes passwords and serves its da
   socket.terminate();
 });
 
-test("retained native libraries work after the installation was removed", async (t) => {
+test("after retainNativeLibraries(), native libraries still work when node_modules has been removed", async (t) => {
   const module = "packages/server/dist/adapters/os/native-libraries.js";
   const folder = install(t, [module]);
   const program = `

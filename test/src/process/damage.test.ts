@@ -51,11 +51,11 @@ test("corruption in the middle of the WAL fails the start with the file and offs
 test("a record torn by a crash is truncated and saved in a copy, and earlier data is served", async (t) => {
   const dataDir = freshDirectory(t);
   const segment = await writtenMember(dataDir);
-  // Simulates a crash in which one sector of the last record, an 8 KiB put, and the store's commit never reached the disk.
+  // Simulate a crash that lost one sector of the last record (an 8 KiB put) and the store's commit.
   const contents = readFileSync(segment);
   const sector = Math.ceil((contents.indexOf(Buffer.alloc(4096, 7)) + 512) / 512) * 512;
   overwrite(segment, sector, Buffer.alloc(512));
-  // The record was never synced, so no sync mark covers it.
+  // Remove the file that marks how far the WAL was synced, because a torn record would never have been synced.
   rmSync(join(dataDir, "member", "wal", "synced.tmp"));
   rmSync(join(dataDir, "member", "store"), { recursive: true });
   const { etcd, endpoint } = await startMember(dataDir);
@@ -65,7 +65,7 @@ test("a record torn by a crash is truncated and saved in a copy, and earlier dat
   assert.ok(readdirSync(join(dataDir, "member", "wal")).some((name) => name.endsWith(".broken")));
 });
 
-test("a deleted store is rebuilt from the WAL if that is complete", async (t) => {
+test("a deleted store is rebuilt at startup if the WAL still has all entries", async (t) => {
   const dataDir = freshDirectory(t);
   await writtenMember(dataDir);
   rmSync(join(dataDir, "member", "store"), { recursive: true });
@@ -74,7 +74,7 @@ test("a deleted store is rebuilt from the WAL if that is complete", async (t) =>
   await etcd.stop();
 });
 
-test("a deleted store is detected when the WAL starts after a snapshot", async (t) => {
+test("a member whose store was deleted exits with an error if it has already saved a snapshot", async (t) => {
   const dataDir = freshDirectory(t);
   const flags = ["--snapshot-count", "5"];
   const { etcd, endpoint } = await startMember(dataDir, flags);

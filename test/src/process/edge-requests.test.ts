@@ -1,4 +1,4 @@
-/** Unusual but valid requests that users of other etcd servers have had trouble with, against a real member. */
+/** Sends a real member unusual requests that have caused trouble with other etcd servers. */
 import assert from "node:assert/strict";
 import { on, once } from "node:events";
 import { connect as connectHttp2, constants } from "node:http2";
@@ -92,7 +92,7 @@ test("a v2 PUT whose body is cut off changes nothing (etcd-io/etcd#11713)", asyn
   assert.equal((await v2("cut?quorum=true")).node.value, "whole");
 });
 
-test("a recursive v2 watch of a key gets old events in order, and no refresh (etcd-io/etcd#6328)", async () => {
+test("a v2 watch with waitIndex gets past events in order, and a live watch ignores a TTL refresh (etcd-io/etcd#6328)", async () => {
   const first: number = (await v2("dir/key?value=1", "PUT")).node.modifiedIndex;
   await v2("dir/key?value=2", "PUT");
   await v2("dir/key?ttl=60&refresh=true&prevExist=true", "PUT");

@@ -1,4 +1,4 @@
-/** The examples of docs/embedding.md, run verbatim, with the package that users would install. */
+/** Runs the examples of docs/embedding.md verbatim, with the package that users would install. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { freshDirectory } from "./start-member.ts";
 const page = readFileSync(new URL("../../../docs/embedding.md", import.meta.url), "utf8");
 const installed = new URL("../../../dist/index.js", import.meta.url).href;
 
-/** Runs the page's example of this number; returns what it prints. */
+/** Runs the page's TypeScript example with the zero-based index `at`, and returns its output. */
 function runExample(at: number, folder: string): string {
   const example = [...page.matchAll(/^```ts\n(.*?)^```$/gms)][at]?.[1];
   assert.ok(example, "the page has this example");
@@ -20,16 +20,16 @@ function runExample(at: number, folder: string): string {
   return execFileSync(process.execPath, [file], { encoding: "utf8", env, timeout: 60_000 });
 }
 
-test("the first example prints what it stored", (t) => {
+test("the first example of docs/embedding.md prints the value that it stored", (t) => {
   assert.equal(runExample(0, freshDirectory(t)), "hello\n");
 });
 
-test("the tests of the second example pass", (t) => {
+test("both tests in the second example of docs/embedding.md pass", (t) => {
   const report = runExample(1, freshDirectory(t));
   assert.match(report, /\b(pass) 2\b/);
   assert.match(report, /\bfail 0\b/);
 });
 
-test("the failover example reads, at the old leader, a write made while it was down", (t) => {
+test("in the failover example of docs/embedding.md, the old leader returns a value written while it was down", (t) => {
   assert.equal(runExample(2, freshDirectory(t)), "hello\n");
 });

@@ -1,4 +1,4 @@
-/** Tests where our etcdctl does more than etcd's: it survives a restart of the member, and offers shell completion. */
+/** Tests etcdctl as a real process: `watch` across a member restart, `lock`, `history`, `top` and shell completion. */
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";

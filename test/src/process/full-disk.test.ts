@@ -1,4 +1,4 @@
-/** A disk that fills up: a small tmpfs where this process may mount one, else a shortage simulated inside the server. */
+/** Tests a member on a full disk. The disk is a small tmpfs if this process may mount one, and is simulated otherwise. */
 import assert from "node:assert/strict";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ after(endAll);
 const mebibyte = 1024 * 1024;
 const valueBytes = 256 * 1024;
 
-/** Puts until one fails. Returns the number acknowledged, and the failure. */
+/** Puts keys until a put fails. Returns the number of acknowledged puts and the error. */
 async function putUntilRefused(client: EtcdClient): Promise<{ acknowledged: number; error: Error }> {
   for (let n = 0; n < 2000; n++) {
     try {
@@ -28,7 +28,7 @@ async function countKeys(client: EtcdClient): Promise<number> {
   return Number((await client.call("KV.Range", range)).count);
 }
 
-test("a full disk stops writes with a clear error, loses nothing, and a restart with free space recovers", async (t) => {
+test("on a full disk a member logs the cause and exits, and after a restart with free space it has every acknowledged key", async (t) => {
   const disk = makeSmallDisk(join(tmpdir(), `etcd-small-disk-${process.pid}`), 220 * mebibyte);
   t.after(() => disk.remove());
   disk.fill(140 * mebibyte);

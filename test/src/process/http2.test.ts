@@ -1,4 +1,4 @@
-/** HTTP/2 on a client port in clear text, with prior knowledge: calls and pages on one connection. */
+/** Tests gRPC calls and plain HTTP requests that share one cleartext HTTP/2 connection (h2c with prior knowledge). */
 import assert from "node:assert/strict";
 import { type ClientHttp2Session, connect } from "node:http2";
 import { after, test } from "node:test";

@@ -1,6 +1,7 @@
 /**
- * Real processes on the real store are killed at a file operation of a restore, an export or a take-over. Each run takes a seeded sample
- * of the operations; `KILL_POINTS=1000` takes all of them. `all-or-nothing.test.ts` covers every operation on a fake disk.
+ * Kills real processes just before a file operation of a restore, an export, or the import of a Go etcd data directory.
+ * Each run tests a seeded sample of the operations, and `KILL_POINTS=1000` tests all of them.
+ * `all-or-nothing.test.ts` covers every operation on a fake disk.
  */
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -16,7 +17,7 @@ const dataDir = at("data");
 const snapshot = at("saved.db");
 let ports: [number, number];
 
-/** Counts the file operations below the data directory, and kills its process before the one that `KILL_AT` names. */
+/** A preload script that counts file operations in the data directory, and kills its process before operation number `KILL_AT`. */
 const killer = `
 const fs = require("node:fs");
 let count = 0;
@@ -65,7 +66,7 @@ function resetTo(template: string): void {
   cpSync(at(template), dataDir, { recursive: true });
 }
 
-/** Returns a sample of the operations that the last counted run made. */
+/** Returns up to `pointsMax` values for `KILL_AT`, sampled from the file operations that the previous run counted. */
 function killPoints(): number[] {
   const points = Array.from({ length: Number(readFileSync(at("count"), "utf8")) }, (_, index) => index + 1);
   assert.ok(points.length > 5, "the file operations are counted");
@@ -126,12 +127,12 @@ test("a killed export leaves the member's data intact, and either a complete dat
   }
 });
 
-test("a killed take-over is completed by the next start, which removes Go's database", async () => {
+test("if a member is killed while importing a Go etcd data directory, the next start finishes and removes Go's database", async () => {
   resetTo("go");
   await (await start(killedAt(0))).kill();
   for (const point of killPoints()) {
     resetTo("go");
-    // The last operations are in the background, and may come after the member is healthy.
+    // The last file operations run in the background, and may come after the member is healthy.
     await start(killedAt(point)).then(
       (server) => server.kill(),
       (error) => assert.match(String(error), /SIGKILL/),

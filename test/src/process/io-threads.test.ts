@@ -41,7 +41,7 @@ test("I/O threads run where Node supports them, and otherwise the member reports
   assert.match(refused.stderr, /expected auto, or 0 to 16/);
 });
 
-test("lists of stored, cached and staged records are right during writes, a compaction and a defragmentation", async (t) => {
+test("with I/O threads, large ranges at a fixed revision stay correct during writes, a compaction and a defragmentation", async (t) => {
   const dataDir = freshDirectory(t);
   const numbers = Array.from({ length: 3000 }, (_, n) => n);
   const first = await startMember(dataDir, [], env);
@@ -90,7 +90,7 @@ async function metricOf(endpoint: string, name: string): Promise<number> {
   return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]);
 }
 
-/** A preload that gives a process 16 cores and no cgroup. */
+/** A preload script that makes a process see 16 cores and no cgroup. */
 const sixteenCores = `
   const fs = require("node:fs");
   const { readFileSync } = fs;
@@ -133,9 +133,9 @@ async function listUntil(endpoint: string, isDone: () => boolean): Promise<void>
   await Promise.all(Array.from({ length: 16 }, list)).finally(() => session.close());
 }
 
-// Older releases of Node run no threads, which the first test checks.
+// Older releases of Node run no I/O threads, which the first test checks.
 if (hasThreads) {
-  test("auto starts no thread for 100 requests a second, and starts threads for lists after its installation was removed", async (t) => {
+  test("--io-threads auto starts no threads under light load, but does under heavy reads, even if the installation is gone", async (t) => {
     const { etcd, endpoint, installation } = await startFromCopy(t);
     const client = new EtcdClient(endpoint);
     t.after(() => client.close());
@@ -173,7 +173,7 @@ if (hasThreads) {
     assert.deepEqual(await etcd.stop(), { code: 0, signal: null });
   });
 
-  test("a client that takes the last file descriptor is served", { skip: skipWithout("prlimit") }, async (t) => {
+  test("a client that takes the last free file descriptor is served", { skip: skipWithout("prlimit") }, async (t) => {
     const { etcd, endpoint } = await startMember(freshDirectory(t), [], env);
     const limitTo = (count: number) => execFileSync("prlimit", [`--pid=${etcd.pid}`, `--nofile=${count}:`]);
 

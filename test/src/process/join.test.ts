@@ -32,7 +32,7 @@ async function refusal(process: EtcdProcess): Promise<string> {
   return String(line["error"]);
 }
 
-test("a machine that cannot join prints a one-line error, and the cluster is unchanged", async () => {
+test("a member with pre-2.0 flags exits if it joins under a taken name or through itself, and the cluster is unchanged", async () => {
   const [client = 0, peer = 0, otherClient = 0, otherPeer = 0] = await freePorts(4);
   const bootstrapMember = machine({ name: "n1", dir: "n1", ports: [client, peer] });
   await bootstrapMember.serving();
@@ -51,7 +51,7 @@ test("a machine that cannot join prints a one-line error, and the cluster is unc
   await bootstrapMember.stop();
 });
 
-test("a restart keeps the data of a pre-2.0 machine, and -f discards it", async () => {
+test("a member with pre-2.0 flags keeps its data across a restart, and discards it with -f", async () => {
   const ports = await freePorts(2);
   const url = `http://127.0.0.1:${ports[0]}/v2/keys/a`;
   const first = machine({ name: "n1", dir: "kept", ports });

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { bin, runProgram } from "../harness/index.ts";
 import { freshDirectory } from "./start-member.ts";
 
-test("V8 knows every flag that a server sets, and a start writes nothing into the installation", (t) => {
+test("the etcd launcher sets only flags that V8 recognizes, and writes nothing into the installation", (t) => {
   const folder = freshDirectory(t);
   cpSync(new URL("../../../bin", import.meta.url), join(folder, "bin"), { recursive: true });
   mkdirSync(join(folder, "dist"));
@@ -28,7 +28,7 @@ test("a command that was copied without its installation suggests using a link",
   }
 });
 
-test("a copy of the archive's launcher runs an installation of its own release, and no other", async (t) => {
+test("a launcher copied out of a release archive runs an installation of the same build, and refuses any other build", async (t) => {
   const { launcherOf } = await import(new URL("../../../scripts/release-launcher.mjs", import.meta.url).href);
   const home = freshDirectory(t);
   for (const folder of ["runtime", "dist", "bin"]) mkdirSync(join(home, folder));
@@ -46,12 +46,12 @@ test("a copy of the archive's launcher runs an installation of its own release, 
   assert.match((await runCopyOf('{"version":"2"}')).stderr, /Unpack the same archive as .* symbolic link/);
 });
 
-test("the image's entry point ignores a first argument of etcd or /usr/local/bin/etcd", async () => {
+test("bin/etcd, the image's entry point, ignores a first argument of etcd or /usr/local/bin/etcd", async () => {
   assert.match((await runProgram(bin("etcd"), ["etcd", "-version"])).stdout, /^etcd Version/);
   assert.match((await runProgram(bin("etcd"), ["/usr/local/bin/etcd", "grpc-proxy", "-h"])).stdout, /--resolver-ttl/);
 });
 
-test("the bundles of a server are Latin-1, which V8 keeps in one byte per character", () => {
+test("the server bundles contain only Latin-1 characters, so that V8 stores their source in one byte per character", () => {
   for (const name of ["etcd", "io-thread", "grpc-proxy"]) {
     const source = readFileSync(new URL(`../../../dist/${name}.cjs`, import.meta.url), "utf8");
 

@@ -6,12 +6,12 @@ import { freshDirectory, startMember } from "./start-member.ts";
 
 after(endAll);
 
-/** `name type` of each family that etcd 3.4.23 exports, without the Go runtime's own and the gRPC proxy's. */
+/** One `name type` line for each metric family that etcd 3.4.23 exports, except those of the Go runtime and the gRPC proxy. */
 const recorded = readFileSync(new URL("../../src/process/testdata/metrics-3.4.23.txt", import.meta.url), "utf8")
   .split("\n")
   .filter((line) => line !== "" && !line.startsWith("#"));
 
-/** The metrics that are not exported, with the reasons. */
+/** Patterns for the recorded metrics that the test's single member does not export, each with the reason. */
 const absent: readonly (readonly [pattern: RegExp, why: string])[] = [
   [/^etcd_debugging_disk_backend_commit_/, "bbolt's own steps; the store is LMDB"],
   [/^etcd_debugging_auth_revision/, "needs auth"],

@@ -5,7 +5,7 @@ import { bin, type Message, ServerProcess } from "../harness/index.ts";
 
 const binary = bin("etcd");
 
-test("the gate NonBlockingDefrag is accepted, and headers of responses and watches name the leader", async (t) => {
+test("the feature gate NonBlockingDefrag is accepted, and the headers of put and watch responses include leader_id", async (t) => {
   const server = await ServerProcess.start({ binary, flags: ["--feature-gates", "NonBlockingDefrag=true"] });
   t.after(() => server.stop());
   const firstMessageOf = async (path: string, request: unknown): Promise<Message> => {

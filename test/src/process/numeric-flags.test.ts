@@ -1,6 +1,6 @@
 /**
- * Real clusters of three on generated values of every numeric and duration flag in the flag table. Each member has its own values, and
- * every boundary value of every flag is used once in three clusters. FLAG_CLUSTERS sets a larger number of them, FLAG_SEED another seed.
+ * Runs three-member clusters with generated values for every numeric and duration flag. Each member gets its own values,
+ * so three clusters cover every boundary value of every flag. `FLAG_CLUSTERS` sets the number of clusters, and `FLAG_SEED` the seed.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -19,7 +19,10 @@ const boundaries: Partial<Record<FlagRow["kind"], readonly string[]>> = {
   duration: ["0", "1ns", "500us", "271.5ms", "-1s", "596h31m23.648s", "1193h2m47.297s", "2562047h"],
 };
 
-/** Flags of which some values are invalid, or rightly make a member refuse or delay the requests of this test. */
+/**
+ * Map from a flag to the values to test in place of `boundaries`.
+ * For these flags, some boundary values are invalid, or would rightly make a member refuse or delay the test's requests.
+ */
 const restricted: Readonly<Record<string, readonly string[]>> = {
   "quota-backend-bytes": ["0", "-1", "33554433", ...beyond32Bits],
   "max-request-bytes": ["1001", ...beyond32Bits, "18446744073709551615"],
@@ -47,7 +50,7 @@ const timings = [
   [49, 271],
 ];
 
-/** Features without which some of the flags are not used. */
+/** Flags that enable optional features, without which some of the numeric flags would have no effect. */
 const features = ["--feature-gates=CompactHashCheck=true", "--peer-auto-tls", "--enable-v2"];
 
 const rows = [...flagRows.values()].filter(
@@ -70,11 +73,11 @@ function* valuesOf({ name, kind }: FlagRow): Generator<string, never> {
 const sources = rows.map((row) => ({ name: row.name, values: valuesOf(row) }));
 const bytes = (text: string) => Buffer.from(text);
 
-/** Calls until it succeeds: with a short election timeout a busy machine changes leaders. */
+/** Retries an RPC until it succeeds, because a short election timeout causes leader changes on a busy machine. */
 const call = ({ client }: ClusterMember, method: string, request: Message) =>
   eventually<Message>(method, () => client.call(method, request));
 
-/** Uses what the flags configure: writes, transactions, leases, watches with progress, compaction, hashes. */
+/** Exercises the features that the flags configure: writes, transactions, leases, watch progress notifications and compaction. */
 async function exercise(member: ClusterMember): Promise<void> {
   const key = bytes(member.name);
   const watch = member.client.stream("Watch.Watch").on("error", () => {});
@@ -107,7 +110,7 @@ test("the flag table yields more than 30 numeric flags, including every restrict
 for (let index = 0; index < clusterCount; index++) {
   const timing = timingFlags.map((name, at) => `--${name}=${timings[index % timings.length]![at]}`);
   const draws = [1, 2, 3].map(() => sources.map(({ name, values }) => `--${name}=${values.next().value}`));
-  test(`cluster ${index + 1} serves with generated values and ${timing.join(" ")}`, async (t) => {
+  test(`cluster ${index + 1} works with generated flag values and ${timing.join(" ")}`, async (t) => {
     const cluster = new ProcessCluster({ flags: [...timing, ...features, "--log-level=info"] });
     t.after(() => cluster.stop());
     for (const name of ["m1", "m2", "m3"]) await cluster.plan(name);

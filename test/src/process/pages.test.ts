@@ -19,7 +19,7 @@ function blocksOf(page: string): string[][] {
   return scripts.filter((lines) => lines.every((line) => runnable.test(line) && !line.includes("…")));
 }
 
-/** Starts a server, and returns a function that runs a script against it, with the server's address and shortened measurements. */
+/** Starts a server, and returns a function that runs a script against it. Addresses are rewritten, and profiles last 1 s. */
 async function serve(
   t: TestContext,
 ): Promise<(script: string) => { done: Promise<number | null>; said(): string; end(): void }> {
@@ -29,7 +29,7 @@ async function serve(
   });
   t.after(() => server.stop());
   const cwd = freshDirectory(t);
-  // So that curl fails when the server refuses.
+  // Make curl exit with an error on an HTTP error status.
   writeFileSync(join(cwd, ".curlrc"), "fail\n");
   const PATH = `${root}/bin:${process.env["PATH"]}`;
   const env = { ...process.env, PATH, CURL_HOME: cwd, ETCDCTL_ENDPOINTS: server.endpoint };
@@ -60,7 +60,7 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
   });
 }
 
-test("the watches of the README show what was put", {
+test("the README's etcdctl watch and v2 long poll print the values that its put commands write", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const run = await serve(t);

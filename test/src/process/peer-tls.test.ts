@@ -1,4 +1,4 @@
-/** TLS between members as operators set it up. Certificates are made with openssl for each run. */
+/** Tests TLS between members as operators set it up. Certificates are made with openssl for each run. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:https";
@@ -44,7 +44,7 @@ async function found(t: { after(run: () => void): void }, flags: readonly string
   );
 }
 
-test("a member with another machine's certificate is rejected, and logged once", {
+test("a peer with another machine's certificate is rejected, and the rejection is logged only once", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const [first, second] = await found(t, []);

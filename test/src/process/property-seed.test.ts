@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 const root = fileURLToPath(new URL("../../../", import.meta.url));
 const failing = 'import fc from "fast-check"; fc.assert(fc.property(fc.nat(), (n) => n < 1000));';
 
-/** Returns the output of a property that does not hold, under the settings of the tests. */
+/** Runs a failing fast-check property with the test suite's seed setup, and returns its stderr. */
 function failure(env: Record<string, string>): string {
   const args = ["--import", "./scripts/property-seed.mjs", "--input-type=module", "--eval", failing];
   const { status, stderr } = spawnSync(process.execPath, args, {
@@ -18,7 +18,7 @@ function failure(env: Record<string, string>): string {
   return stderr;
 }
 
-test("a property fails with the same input each time, and prints how to reproduce it", () => {
+test("a failing property test reports the same counterexample on every run, and prints the command that reproduces it", () => {
   const first = failure({});
   assert.match(first, /Counterexample: \[\d+\]/);
   assert.match(first, /npm run suite -- properties --seed 1 /);

@@ -22,7 +22,7 @@ test("a proxy serves metrics over HTTP/2, and reloads its client certificate unl
   await makeCert(dir, "proxy", "ca", { subject: "/O=first" });
   const ca = readFileSync(path("ca"));
 
-  // In place of metrics, this member returns the organization of its client.
+  // In place of metrics, this fake member returns the organization (O) in the client's certificate.
   const tls = { ca, cert: readFileSync(path("server")), key: readFileSync(path("server-key")), requestCert: true };
   const member = createServer(tls, ({ socket }, response) =>
     response.end((socket as TLSSocket).getPeerCertificate().subject.O),

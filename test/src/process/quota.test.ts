@@ -7,7 +7,7 @@ after(endAll);
 
 const noSpace = { code: 8, details: "etcdserver: mvcc: database space exceeded" };
 
-test("the quota raises NOSPACE: writes are refused, reads and cleanup are not, and disarming ends it", {
+test("exceeding the quota raises NOSPACE, which blocks puts until it is disarmed, but allows reads, deletes and compaction", {
   skip: skipWithout("curl", "etcdctl"),
 }, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--quota-backend-bytes", `${4 * 1024 * 1024}`]);

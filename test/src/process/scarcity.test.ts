@@ -1,5 +1,5 @@
 /**
- * Real processes that lack file descriptors or disk space: only optional operations fail, with an error that names the
+ * Tests real processes that lack file descriptors or disk space: only maintenance operations fail, with an error that names the
  * cause, and the member keeps serving.
  */
 import assert from "node:assert/strict";
@@ -32,7 +32,7 @@ const mebibyte = 1024 * 1024;
 const descriptorsMax = 200;
 const limited = ["prlimit", `--nofile=${descriptorsMax}`];
 const frequentSnapshots = ["--snapshot-count=10", "--snapshot-catchup-entries=5", "--log-level=info"];
-/** What leaked connections have sent: nothing, a whole request, half of one, the preface of HTTP/2. */
+/** Data that the leaked connections send before they go silent: nothing, a whole request, half a request, or the HTTP/2 preface. */
 const leftovers = [
   "",
   "GET /version HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -73,7 +73,7 @@ const optionalCalls: Readonly<Record<string, (client: EtcdClient) => Promise<unk
   addUser: (client) => client.call("Auth.UserAdd", { name: `u${process.hrtime.bigint()}`, password: "p" }, 60_000),
 };
 
-/** Makes every optional call, with a write after each; returns the errors by the name of the call. */
+/** Makes each of `optionalCalls`, followed by a put. Returns a map from the name of each failed call to its error message. */
 async function failuresOf(client: EtcdClient): Promise<Record<string, string>> {
   const failures: Record<string, string> = {};
   for (const [name, run] of Object.entries(optionalCalls)) {
@@ -96,7 +96,7 @@ const limitTo = (pid: number, count: number) => execFileSync("prlimit", [`--pid=
 const logged = ({ process }: ClusterMember, pattern: RegExp) =>
   eventually(`a log line with ${pattern}`, async () => pattern.test(process!.output) || undefined);
 
-test("connections leaked on every listener leave room for files, peers and probes", {
+test("with connections leaked on every listener, a member still has file descriptors for its files, peers and health probes", {
   skip: skipWithout("prlimit"),
 }, async (t) => {
   const flags = [...frequentSnapshots, "--election-timeout=5000"];
@@ -175,7 +175,7 @@ test("without a free file descriptor, a member still serves open connections, an
   assert.deepEqual(await etcd.stop(), { code: 0, signal: null });
 });
 
-test("a nearly full disk refuses an incoming snapshot and a defragmentation, and nothing else", async (t) => {
+test("on a nearly full disk, a member fails to receive a snapshot or to defragment, but writes and other calls succeed", async (t) => {
   const disk = makeSmallDisk(join(freshDirectory(t), "small"), 400 * mebibyte);
   const onDisk = { dataDir: join(disk.dir, "data"), env: disk.env };
   const flags = [...frequentSnapshots, "--election-timeout=5000"];
@@ -223,7 +223,7 @@ test("hundreds of concurrent hashes do not use up the read transactions of the s
 });
 
 for (const command of ["gateway", "grpc-proxy"])
-  test(`etcd ${command} outlives leaked connections, and keeps its endpoints`, {
+  test(`etcd ${command} survives leaked connections, and deactivates no endpoint`, {
     skip: skipWithout("prlimit"),
   }, async (t) => {
     const { etcd, endpoint } = await startMember(freshDirectory(t));

@@ -1,4 +1,4 @@
-/** Initial members that find each other only by SRV records, from a name server in this process. */
+/** Tests bootstrapping by SRV records, which a name server in this process serves. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
@@ -72,7 +72,7 @@ test("initial members find each other over TLS by SRV records with a suffix", {
   for (const bootstrapMember of bootstrapMembers) await bootstrapMember.stop();
 });
 
-test("a member that is in no SRV record does not bootstrap, and reports why", async (t) => {
+test("a member exits with a lookup error if its --discovery-srv-name has no SRV records", async (t) => {
   const service = "_etcd-server._tcp.example.com";
   const { bootstrapMembers } = await found(t, { scheme: "http", service, flags: ["--discovery-srv-name", "other"] });
   for (const bootstrapMember of bootstrapMembers) assert.equal((await bootstrapMember.exited).code, 1);

@@ -36,18 +36,18 @@ test("a fresh start logs JSON lines with etcd's field names and bootstraps the c
   assert.deepEqual(await etcd.stop(), { code: 0, signal: null });
 });
 
-test("the process is called etcd, so pgrep and checks of the host find it", {
+test("the process is named etcd, so that pgrep and kube-bench find it", {
   skip: !existsSync("/proc") && "needs /proc",
 }, async (t) => {
   const { etcd } = await startMember(freshDirectory(t));
   const name = readFileSync(`/proc/${etcd.pid}/comm`, "utf8");
   assert.equal(name, "etcd\n");
-  // kube-bench reads the first word, and then the flags.
+  // kube-bench expects the command line to start with the etcd binary, followed by its flags.
   assert.match(readFileSync(`/proc/${etcd.pid}/cmdline`, "utf8"), /^\S*\/etcd .*--data-dir/);
   await etcd.stop();
 });
 
-test("SIGTERM exits with 0 although a watch is open, and all data survives", async (t) => {
+test("on SIGTERM a member exits with 0 even if a watch is open, and its data survives", async (t) => {
   const dataDir = freshDirectory(t);
   const { etcd, endpoint } = await startMember(dataDir);
   const client = new EtcdClient(endpoint);
@@ -96,7 +96,7 @@ test("an acknowledged put survives an immediate SIGKILL", async (t) => {
   }
 });
 
-test("a port in use is refused with its address", async (t) => {
+test("a member whose client port is in use exits with 1, and logs the address", async (t) => {
   const blocker = createServer();
   await new Promise<void>((resolve) => blocker.listen(0, "127.0.0.1", resolve));
   t.after(() => blocker.close());
@@ -108,10 +108,13 @@ test("a port in use is refused with its address", async (t) => {
   assert.match(String(error?.["error"]), new RegExp(`address already in use.*:${port}`));
 });
 
-/** Drops the capabilities that let root bypass file permissions. Another user might not be allowed to read this clone. */
+/**
+ * A command prefix that drops the capabilities with which root bypasses file permissions.
+ * Switching to another user is not an option, because that user might not be able to read this checkout.
+ */
 const asRoot = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"];
 
-test("a data directory without permission is refused with its path", {
+test("a member that may not create its data directory exits with 1, and logs the path", {
   skip: process.getuid?.() === 0 && skipWithout("setpriv"),
 }, async (t) => {
   const parent = join(freshDirectory(t), "locked");
@@ -123,7 +126,7 @@ test("a data directory without permission is refused with its path", {
   assert.match(String(error?.["error"]), /locked.*(EACCES|permission denied)/);
 });
 
-test("a unix socket serves gRPC", {
+test("a member serves gRPC and HTTP on a Unix socket, and removes the socket file at shutdown", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const path = join(freshDirectory(t), "etcd.sock");

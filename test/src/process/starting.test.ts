@@ -1,4 +1,4 @@
-/** A member's startup environment: other processes, service managers, and addresses of every kind. */
+/** Tests a member's startup with separate HTTP addresses, with a data directory that is in use, and under systemd. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -38,7 +38,7 @@ test("a second process on a data directory logs that it waits for the first, the
   await second.stop();
 });
 
-test("a signal stops a process that is still waiting to start", async (t) => {
+test("a process that is waiting for a data directory in use exits with 0 on SIGTERM", async (t) => {
   const dataDir = freshDirectory(t);
   const first = await startMember(dataDir);
   const second = new EtcdProcess(memberFlags(dataDir));
@@ -47,7 +47,7 @@ test("a signal stops a process that is still waiting to start", async (t) => {
   await first.etcd.stop();
 });
 
-test("systemd is notified when clients are served, and when shutdown begins", async (t) => {
+test("a member sends READY=1 to systemd once it serves clients, and STOPPING=1 when shutdown begins", async (t) => {
   const dir = freshDirectory(t);
   const socket = join(dir, "notify");
   const systemd = await DatagramReceiver.open(socket);

@@ -1,4 +1,4 @@
-/** TLS as operators set it up, against etcdctl 3.4 and curl. Certificates are made with openssl for each run. */
+/** Tests client TLS as operators set it up, with etcdctl 3.4 and curl. Certificates are made with openssl for each run. */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -17,7 +17,7 @@ function tlsMember(dataDir: string, flags: readonly string[]): EtcdProcess {
 const etcdctl = (endpoint: string, args: readonly string[]): Promise<Finished> =>
   runProgram("etcdctl", ["--endpoints", `https://${endpoint}`, "--dial-timeout", "3s", ...args]);
 
-test("mutual TLS serves clients of its CA, over gRPC and HTTP/1.1, and refuses all others", {
+test("with mutual TLS, a member serves gRPC and HTTP to clients with a certificate from the trusted CA, and refuses others", {
   skip: skipWithout("openssl", "curl", "etcdctl"),
 }, async (t) => {
   const dir = freshDirectory(t);

@@ -1,4 +1,4 @@
-/** The JSON gateway over WebSocket, with a real member. Where Node allows it, the member has I/O threads. */
+/** Tests the JSON gateway over WebSocket, with a real member. Where Node allows it, the member has I/O threads. */
 import assert from "node:assert/strict";
 import { on, once } from "node:events";
 import { request } from "node:http";
@@ -35,7 +35,7 @@ async function call(path: string, message: object, options?: OpenOptions) {
   return (await open(path, options)).ask(message);
 }
 
-test("one socket creates watches, receives their events and cancels them", async () => {
+test("a client can create watches, receive their events and cancel them over one WebSocket", async () => {
   const { ask, next, socket } = await open("watch");
   await ask({ create_request: { key: "first" } });
   socket.send("\n");
@@ -48,7 +48,7 @@ test("one socket creates watches, receives their events and cancels them", async
   socket.close();
 });
 
-test("a burst of keep-alives gets one response each", async () => {
+test("each of 2,000 lease keep-alives sent in a burst gets its own response", async () => {
   await call("lease/grant", { ID: 7, TTL: 600 });
   const { socket, next } = await open("lease/keepalive", { base: `ws://${server.endpoint}/v3beta` });
 
@@ -65,7 +65,7 @@ test("a large unary response arrives as one message, and the socket then closes 
   assert.equal(await closed, 1000);
 });
 
-test("malformed JSON gets an error, an oversized message code 1009, and an unknown path 404", async () => {
+test("malformed JSON gets an error, an oversized message closes the socket with code 1009, and an unknown path gets 404", async () => {
   const malformed = await open("watch");
   malformed.socket.send("{");
   assert.match((await malformed.next()).message, /not JSON/);
@@ -101,7 +101,7 @@ test("a foreign Origin is refused with 403, and a foreign Host (DNS rebinding) w
   await assert.rejects(open("watch", { origin: "http://other.example", headers: { host: "other.example" } }), /421/);
 });
 
-test("a POST that offers h2c is served with its body", async () => {
+test("a POST with an Upgrade: h2c header is served as an ordinary request, including its body", async () => {
   const headers = { connection: "Upgrade", upgrade: "h2c" };
   const post = request(`http://${server.endpoint}/v3/kv/put`, { method: "POST", headers, agent: false });
 

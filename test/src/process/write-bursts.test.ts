@@ -35,7 +35,7 @@ test("bursts of large puts on many connections are served without a refusal", as
   assert.doesNotMatch(await (await fetch(`http://${server.endpoint}/metrics`)).text(), /memory_shed_total\S+ [1-9]/);
 });
 
-test("requests over a rate limit wait on the JSON gateway and on v2", async () => {
+test("JSON gateway and v2 writes that exceed a rate limit are delayed instead of rejected", async () => {
   assert.equal(await json("rate-limit/set", { name: "default", writes: 20 }), 200);
   const startedMs = performance.now();
   const statuses = await times(40, (at) => (at % 2 === 0 ? putJson("slow") : putV2(`slow${at}`)));
@@ -63,7 +63,7 @@ test("health checks, deletes and lease revocations are exempt from an exhausted 
   assert.deepEqual(new Set(await Promise.all(exempt)), new Set([200]));
 });
 
-test("a put that keeps the existing value is charged for that value's size", async () => {
+test("a put with ignore_value counts the size of the existing value toward the rate limit on written bytes", async () => {
   await json("rate-limit/delete", { name: "default" });
   await putJson("kept", "x".repeat(100_000));
   await json("rate-limit/set", { name: "default", write_bytes: 1000 });

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { freePorts, skipWithout } from "../harness/index.ts";
 import { freshDirectory, runPage } from "../process/index.ts";
 
-test("the commands of the tutorial print what it shows", {
+test("the commands in docs/tutorial.md print the output that the page shows", {
   skip: skipWithout("bash", "openssl", "curl"),
 }, async (t) => {
   const cwd = freshDirectory(t);
@@ -16,7 +16,7 @@ test("the commands of the tutorial print what it shows", {
     command
       .replace(/^etcdutl init .*/, `$& ${portFlags}`)
       .replace(":2379/", `:${ports[0]}/`)
-      // A second is enough for a reader, but not for a busy machine.
+      // Replace the page's one-second sleep with polling, because a busy machine may take longer.
       .replace("sleep 1; cat watch.log", "until grep -q green watch.log; do sleep 0.1; done; cat watch.log");
 
   try {
@@ -31,13 +31,16 @@ test("the commands of the tutorial print what it shows", {
   }
 });
 
-/** The page's processes are not children of its shell, and its last step does not run after a timeout. */
+/**
+ * Kills the processes that the `.pid` files in `cwd` name.
+ * They are not children of the tutorial's shell, and the tutorial's own cleanup step does not run after a timeout.
+ */
 function killLeftovers(cwd: string): void {
   for (const file of readdirSync(cwd).filter((name) => name.endsWith(".pid"))) {
     try {
       process.kill(Number.parseInt(readFileSync(join(cwd, file), "utf8"), 10), "SIGKILL");
     } catch {
-      // It has already exited.
+      // The process has already exited.
     }
   }
 }

@@ -11,7 +11,7 @@ const options = { timeout: 60_000 };
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 const text = (value: Uint8Array | undefined): string => new TextDecoder().decode(value);
 const everything = { key: bytes("\0"), rangeEnd: bytes("\0") };
-/** Keys on both sides of the namespace `t1/`. */
+/** Keys outside the namespace `t1/`, which sort before and after it. */
 const neighbours = ["a", "t1", "t10", "t2/a"];
 let server: ServerProcess;
 let proxy: ProxyProcess;
@@ -31,7 +31,7 @@ after(async () => {
   await server.stop();
 });
 
-/** Checks that the store holds the neighbours and these keys of the tenant. */
+/** Asserts that the store holds exactly the `neighbours` keys, and the keys `own` below `t1/`. */
 async function assertStore(own: readonly string[]): Promise<void> {
   const { kvs } = await direct.call(KV.Range, everything);
   assert.deepEqual(
@@ -66,7 +66,7 @@ test("an election stays inside the namespace", options, async () => {
   await assertStore([]);
 });
 
-test("a lease lists only the keys of the namespace", options, async () => {
+test("LeaseTimeToLive through the proxy lists only the lease's keys inside the namespace", options, async () => {
   await direct.call(Lease.LeaseGrant, { id: 3n, ttl: 600 });
   for (const key of ["t1/own", "t3/secret"]) await direct.call(KV.Put, { key: bytes(key), lease: 3n });
   assert.deepEqual((await tenant.call(Lease.LeaseTimeToLive, { id: 3n, keys: true })).keys.map(text), ["own"]);
@@ -103,13 +103,13 @@ test("open ranges, range streams, nested transactions and watches stay inside th
   watch.cancel();
 });
 
-test("an empty key is refused, as by a member", options, async () => {
+test("a proxy with a namespace rejects an empty key, as a member does", options, async () => {
   await assert.rejects(tenant.call(KV.Put, { value: bytes("v") }), { code: "emptyKey" });
   await assert.rejects(tenant.call(KV.DeleteRange, { rangeEnd: bytes("\0") }), { code: "emptyKey" });
   await assertStore([]);
 });
 
-test("a key of 200 kB can be written, read and watched", options, async () => {
+test("a key of 200 kB can be written, read and watched through the proxy", options, async () => {
   const key = "k".repeat(200_000);
   const watcher = tenant.watch(key);
   await watcher.started();
@@ -120,7 +120,7 @@ test("a key of 200 kB can be written, read and watched", options, async () => {
   await tenant.delete(key);
 });
 
-test("the cache serves repeated reads, and never a value that was overwritten elsewhere", options, async () => {
+test("the proxy's cache serves repeated reads, but not after the key is overwritten directly", options, async () => {
   const read = async () => (await tenant.get("cached", { serializable: true }))?.value;
   await direct.put("t1/cached", "1");
   assert.deepEqual([await read(), await read()], ["1", "1"]);
@@ -129,7 +129,7 @@ test("the cache serves repeated reads, and never a value that was overwritten el
   assert.equal(await read(), "2");
 });
 
-test("a keep-alive gets a response after its sender has half-closed", options, async () => {
+test("the proxy responds to lease keep-alives even after the client has half-closed the stream", options, async () => {
   const stream = tenant.stream(Lease.LeaseKeepAlive);
   for (const id of [1n, 1n, 99n]) void stream.send({ id });
   stream.finish();

@@ -1,4 +1,4 @@
-/** The proxy's cache and shared watches under authentication. */
+/** Tests the proxy's cache and shared watches under authentication. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "@etcd-ts/client";
@@ -11,7 +11,7 @@ const { Auth, KV } = services;
 const key = new TextEncoder().encode("a");
 const rangeEnd = new Uint8Array();
 
-test("the proxy serves cached values and watch events only to clients that the member authorizes now", async (t) => {
+test("the proxy serves cached values and watch events only to clients that are currently authorized", async (t) => {
   const server = await ServerProcess.start({ binary, flags: ["--bcrypt-cost", "4"] });
   t.after(() => server.stop());
   const proxy = await startProxy(["--endpoints", server.endpoint]);

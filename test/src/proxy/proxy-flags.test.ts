@@ -1,4 +1,4 @@
-/** The proxy's optional behavior, in front of a stand-in for a member that lags behind its leader. */
+/** Tests the proxy's optional flags, against a fake member that lags behind its leader. */
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type ServerHttp2Stream } from "node:http2";
@@ -42,7 +42,7 @@ async function setUp(t: TestContext, flags: readonly string[]) {
   return { revisions, proxy, read, get: (path: string) => fetch(`http://${proxy.endpoint}${path}`) };
 }
 
-test("by default reads may be stale, there are no profiles, and the metrics cover calls and the process", async (t) => {
+test("by default, the proxy allows stale serializable reads, does not serve pprof, and exports call and process metrics", async (t) => {
   const { read, get } = await setUp(t, []);
   assert.equal(await read(), 5);
   assert.equal((await get("/debug/pprof/")).status, 404);
@@ -64,7 +64,7 @@ test("with --experimental-serializable-ordering, the first read and a read that 
   assert.equal(await read(), 12);
 });
 
-test("flags enable profiles, a size limit, and a log of calls without their content", async (t) => {
+test("the proxy honours --enable-pprof and --max-send-bytes, and its gRPC logging records calls without their content", async (t) => {
   const flags = ["--enable-pprof", "--max-send-bytes=100", "--experimental-enable-grpc-logging"];
   const { read, get, proxy } = await setUp(t, flags);
 
@@ -77,7 +77,7 @@ test("flags enable profiles, a size limit, and a log of calls without their cont
   assert.doesNotMatch(proxy.program.stderr, /hush/);
 });
 
-test("the client option behind --permit-without-stream pings an idle connection", async (t) => {
+test("a client with keepaliveWithoutCalls, which --permit-without-stream sets, pings an idle connection", async (t) => {
   const { member, endpoint } = await startMember(t);
   using client = new EtcdClient({ endpoints: endpoint, keepaliveIntervalMs: 20, keepaliveWithoutCalls: true });
   const [[session]] = await Promise.all([once(member, "session"), client.get("a")]);

@@ -27,7 +27,7 @@ async function watcherCount(): Promise<number> {
   return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(page)?.[1]);
 }
 
-// A proxy lists itself in place of the members.
+// Skip the check of the member list, because a proxy lists itself in place of the members.
 for (const { name, run } of clientChecks.filter((check) => check.name !== "maintenance and members")) {
   test(`the client through the proxy: ${name}`, async () => {
     using client = new EtcdClient({ endpoints: proxy.endpoint });
@@ -107,7 +107,7 @@ test("no event is lost or duplicated while the proxy's connection to the member 
   way.stop();
 });
 
-test("--auto-tls encrypts with a certificate of the proxy's own, which the next start uses again", async () => {
+test("with --auto-tls, the proxy generates a certificate, serves only TLS, and reuses the certificate after a restart", async () => {
   const folder = mkdtempSync(join(tmpdir(), "etcd-proxy-tls-"));
   const flags = ["--endpoints", server.endpoint, "--auto-tls", "--data-dir", folder];
   const certificate = () => readFileSync(join(folder, "fixtures/proxy/cert.pem"), "utf8");

@@ -7,29 +7,29 @@ const plain: Comparing = { shift: 0, isSorted: false };
 
 const alike: readonly { name: string; expected: Json; actual: Json; how?: Partial<Comparing> }[] = [
   { name: "equal bodies", expected: { action: "get", node: {} }, actual: { node: {}, action: "get" } },
-  { name: "indexes moved by the shift", expected: { index: 2 }, actual: { index: 5 }, how: { shift: 3 } },
+  { name: "indexes offset by the expected shift", expected: { index: 2 }, actual: { index: 5 }, how: { shift: 3 } },
   {
-    name: "another time",
+    name: "a different expiration time",
     expected: { expiration: "2013-12-04T12:01:21.8-08:00" },
     actual: { expiration: "2026-01-02T03:04:05Z" },
   },
-  { name: "a TTL two seconds on", expected: { ttl: 5 }, actual: { ttl: 3 } },
+  { name: "a TTL that is two seconds lower", expected: { ttl: 5 }, actual: { ttl: 3 } },
   { name: "listings in any order", expected: [{ key: "/a" }, { key: "/b" }], actual: [{ key: "/b" }, { key: "/a" }] },
 ];
 
 const different: typeof alike = [
-  { name: "a field too many", expected: {}, actual: { node: null } },
-  { name: "a field too few", expected: { node: {} }, actual: {} },
-  { name: "an index that did not move", expected: { index: 2 }, actual: { index: 2 }, how: { shift: 3 } },
-  { name: "a time that is none", expected: { expiration: "" }, actual: { expiration: "soon" } },
-  { name: "a TTL far off", expected: { ttl: 5 }, actual: { ttl: 2 } },
+  { name: "an extra field", expected: {}, actual: { node: null } },
+  { name: "a missing field", expected: { node: {} }, actual: {} },
+  { name: "an index that lacks the expected shift", expected: { index: 2 }, actual: { index: 2 }, how: { shift: 3 } },
+  { name: "an invalid expiration time", expected: { expiration: "" }, actual: { expiration: "soon" } },
+  { name: "a TTL that is three seconds lower", expected: { ttl: 5 }, actual: { ttl: 2 } },
   {
     name: "sorted listings in another order",
     expected: ["a", "b", "c"],
     actual: ["b", "a", "c"],
     how: { isSorted: true },
   },
-  { name: "a number as text", expected: { value: 1 }, actual: { value: "1" } },
+  { name: "a string in place of a number", expected: { value: 1 }, actual: { value: "1" } },
 ];
 
 for (const { name, expected, actual, how } of alike) {

@@ -17,7 +17,7 @@ const runner = `
   }, 10);
 `;
 
-test("servers die with the process that started them, even when it is killed", { timeout: 60_000 }, async () => {
+test("a server started by Terminal exits when the process that started it is killed", { timeout: 60_000 }, async () => {
   const child = spawn(process.execPath, ["--input-type=module", "-e", runner], {
     stdio: ["ignore", "pipe", "inherit"],
   });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulateBackup } from "./backup-simulation.ts";
 
-test("the archive stays restorable through the faults of a schedule and outages of the destination", async () => {
+test("the backup archive stays restorable through simulated cluster faults and outages of the backup destination", async () => {
   let restored = 0;
   for (let seed = 1; seed <= 6; seed++) {
     const verdict = await simulateBackup(seed, 12);

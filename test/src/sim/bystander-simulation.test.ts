@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type BystanderPlan, simulateBystanders } from "./bystander-simulation.ts";
 
-test("a bystander keeps its lease, lock and events, and probes pass", async () => {
+test("during simulated disturbances, an uninvolved client keeps its lease and lock and misses no event, and probes pass", async () => {
   for (let seed = 1; seed <= 8; seed++)
     assert.equal(await simulateBystanders({ seed }), undefined, `npm run suite -- sim --bystander --seed ${seed}`);
 });
 
-/** Faults that released versions had. */
+/** Bugs of past releases, each with a mutation that reintroduces it and the complaint that the simulation must raise. */
 const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: string; complaint: RegExp })[] = [
   {
     name: "a large entry is applied in one step",
@@ -53,7 +53,7 @@ const mutants: readonly (Required<Omit<BystanderPlan, "witness">> & { name: stri
 ];
 
 for (const { name, complaint, mutation, ...plan } of mutants) {
-  test(`the bystander notices that ${name}`, async () => {
+  test(`the bystander simulation detects a bug in which ${name}`, async () => {
     assert.equal(await simulateBystanders(plan), undefined);
     assert.match(String(await simulateBystanders({ ...plan, mutation })), complaint);
   });

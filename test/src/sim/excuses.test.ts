@@ -8,7 +8,7 @@ import { Excuses } from "./excuses.ts";
 const expected = [{ name: "full disk", errorClass: DiskError, message: /ENOSPC/ }];
 const write = { operation: "write", path: "/data" };
 
-test("an expected error is excused and counted, also as a cause", () => {
+test("Excuses accepts and counts an expected error, even when it is the cause of another error", () => {
   const excuses = new Excuses();
   const cause = new DiskError("ENOSPC", write);
 
@@ -36,7 +36,7 @@ test("a bug is not excused, whether it wraps an expected error or is wrapped by 
   }
 });
 
-test("a failed assertion is reported even if it is swallowed", async () => {
+test("reportAssertions() reports a failed assertion even if its error is caught and ignored", async () => {
   const complaints: string[] = [];
   reportAssertions((text) => complaints.push(text));
 

@@ -8,7 +8,7 @@ import type { JournalMutation } from "./journal-operator-server.ts";
 
 const seedsMax = 200;
 
-/** Returns a faulty database port that reports the same values for these origin fields in every database. */
+/** Returns a database mutation that overrides the origin fields given in `alike`, so that different databases look the same. */
 function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation["database"]> {
   return (database) => ({
     read: (index) => database.read(index).then((reading) => ({ ...reading, origin: { ...reading.origin!, ...alike } })),
@@ -122,5 +122,6 @@ for (const mutation of mutations) {
     const { violations } = await runJournalOperator(seed, mutation);
     return violations.some((text) => mutation.violation.test(text));
   };
-  test(`the model fails if ${mutation.name}`, (t) => checkPinnedSeed(t, { seed: mutation.seed, seedsMax, shows }));
+  test(`the journal operator model detects a bug in which ${mutation.name}`, (t) =>
+    checkPinnedSeed(t, { seed: mutation.seed, seedsMax, shows }));
 }

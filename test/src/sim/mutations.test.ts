@@ -16,5 +16,5 @@ for (const { name, hosts, seed: pinned, complaint } of mutations) {
     assert.ok(!report.isStuck, `seed ${seed}: ${report.complaints}`);
     return report.complaints.some((text) => complaint.test(text));
   };
-  test(`the simulation notices that ${name}`, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax, shows }));
+  test(`the simulation detects a bug in which ${name}`, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax, shows }));
 }

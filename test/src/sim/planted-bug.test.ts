@@ -1,6 +1,6 @@
 /**
  * Plants a bug in each phase of a member's life, and checks that every simulation reports it. An `AssertionError` is reported on creation.
- * A `TypeError` is not, so it also shows that no excuse or `catch` of the world hides the error on its way up.
+ * A `TypeError` is not, so planting one also shows that no excuse or `catch` in the simulation swallows the error.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -65,13 +65,13 @@ function planWith(trigger: Step["what"] | undefined, options: Omit<PlanOptions, 
   }));
   if (trigger !== undefined) steps.push({ number: steps.length, atMs: 2_700, host: 1, what: trigger });
 
-  // A snapshot would meet the full disk before the store does.
+  // Avoid snapshots in the full-disk phase, because a snapshot would hit the full disk before the store does.
   const snapshotCount = trigger?.kind === "fullDisk" ? 1_000 : 5;
   return { ...plan, bootstrapMembers: plan.hosts, snapshotCount, endsEarly: true, steps };
 }
 
 function planFor(phase: Phase, options: Omit<PlanOptions, "seconds">): Plan {
-  // In a cluster of two, the operator stops a removed member before it learns of its removal.
+  // The removal phase needs three hosts: with two, the operator stops the removed member before it learns of its removal.
   return planWith(triggers[phase], { hosts: phase === "removal" ? 3 : 2, ...options });
 }
 
@@ -106,7 +106,7 @@ const worlds: readonly TestedWorld[] = [
     name: "the journal simulation",
     phases: [...basics, ...joining, "request", "snapshot install", "full disk", "shutdown"],
     pins: { serving: 2, joining: 2, "catch-up": 2, "snapshot install": 2, "full disk": 2 },
-    // Odd seeds would add a long failover.
+    // Double the seed, because odd seeds would add a long failover.
     complaintsOf: ({ seed, phase, mutation }) =>
       complaintsOfPlan(planFor(phase, { seed: 2 * seed, journal: true }), mutation),
   },
@@ -171,7 +171,7 @@ const worlds: readonly TestedWorld[] = [
 
 for (const world of worlds) {
   for (const phase of world.phases) {
-    // Only a bug that did not fire makes a pin stale. One that fired without a report fails the test at once.
+    // If the planted bug did not fire, the pinned seed is stale. If it fired but was not reported, the test fails at once.
     const shows = async (seed: number) => {
       for (const errorClass of [AssertionError, TypeError]) {
         const mutation = plantBug(phase, errorClass);

@@ -14,7 +14,7 @@ test("quotas are never exceeded, and are equal on all members after crashes and 
   assert.ok(rejected > 100 && snapshots > 3, `${rejected} rejections, ${snapshots} snapshots`);
 });
 
-test("the simulation notices transactions that bypass quotas, and use that is not recounted after a snapshot", async () => {
+test("the simulation detects transactions that bypass quotas, and quota usage that is not recomputed after a snapshot", async () => {
   const unchecked = await simulateQuotas(1, 3, {
     member: ({ state }) => void Object.assign(state.quotas.prefixes, { refusalOfOperations: () => undefined }),
   });
@@ -22,7 +22,7 @@ test("the simulation notices transactions that bypass quotas, and use that is no
   const stale = await simulateQuotas(1, 12, {
     member: (member) => {
       Object.assign(member.state.quotas, { reload() {} });
-      // Hides the tracked use from the member's own assertion, so that the simulation has to find the difference.
+      // Hide the tracked usage from the member's own assertion, so that the simulation has to find the difference.
       const { prefixes } = member.state.quotas;
       const set = prefixes.set.bind(prefixes);
       prefixes.set = (quota) => {

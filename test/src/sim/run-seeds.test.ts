@@ -6,7 +6,7 @@ import type { Report } from "./simulation-thread.ts";
 
 const range = { seed: 1, end: 3, seconds: 2, hosts: 1 };
 
-test("a schedule with an event that never ends fails with its seed, and the next one runs", async () => {
+test("runSeeds() reports a schedule that hangs as stuck, with its seed, and goes on to the next seed", async () => {
   const reports: [number, Report][] = [];
   const tell = (seed: number, report: Report) => reports.push([seed, report]) > 0;
   const options = { threads: 1, patienceSeconds: 2 };
@@ -21,7 +21,7 @@ test("a schedule with an event that never ends fails with its seed, and the next
   assert.match(reports[0]![1].complaints[0]!, /^at \d+\.\d ms: what happens then had no end within 2 s of real time$/);
 });
 
-test("one thread runs many schedules", async () => {
+test("runSeeds() runs several schedules in a row on a single thread", async () => {
   const reports: Report[] = [];
   const tell = (_: number, report: Report) => reports.push(report) > 0;
   assert.equal(await runSeeds({ ...range, end: 5 }, tell, { threads: 1 }), undefined);

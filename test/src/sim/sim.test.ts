@@ -12,14 +12,14 @@ test("the same seed produces a byte-identical history", async () => {
   assert.equal(hashOf(first.outcome), hashOf(second.outcome));
 });
 
-test("clusters of one to seven keep their guarantees through crashes, power cuts, partitions, full and slow disks", async () => {
+test("clusters of 1 to 7 members keep their guarantees through crashes, power cuts, partitions, full and slow disks", async () => {
   for (let seed = 1; seed <= 15; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 20 }));
     assert.deepEqual(complaints, [], `npm run suite -- sim --seed ${seed} --seconds 20`);
   }
 });
 
-test("a forced single-member cluster loses only entries that it cannot know to be committed", async () => {
+test("--force-new-cluster loses only entries that the surviving member cannot know to be committed", async () => {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
   // Schedules that end in a forced start have no users and roles, because those would be lost too.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));
@@ -31,10 +31,10 @@ test("a forced single-member cluster loses only entries that it cannot know to b
   assert.ok(writes.length > 40, "the survivor serves, and the others with it");
 });
 
-test("a lone member that restarts before it has acknowledged an addition lists the new member, so that it can be started", async () => {
+test("a single member that restarts before it acknowledges a MemberAdd still lists the new member, so that member can start", async () => {
   const plan = createPlan({ seed: 5044, seconds: 30 });
   assert.deepEqual((await runPlan(plan)).complaints, []);
-  // That seed depends on timing. These are its essential steps, with the crash at several points of the addition.
+  // Seed 5044 hits the case only with its exact timing, so also run its essential steps, crashing at several points of the MemberAdd.
   for (let atMs = 3_100; atMs <= 3_900; atMs += 400) {
     const steps: Step[] = [
       { number: 1, atMs: 2_900, host: 0, what: { kind: "slowDisk", delayMs: 400, forMs: 2_000 } },

@@ -8,7 +8,7 @@ import type { Mutation } from "./simulated-host.ts";
 import type { Step } from "./step.ts";
 
 test("two and four members with a witness keep their guarantees, and survive the loss of half of the members", async () => {
-  // The first 24 seeds cut every set of links of two members and the witness.
+  // Together, the first 24 seeds cut every combination of the links between two members and the witness.
   for (let seed = 1; seed <= 24; seed++) {
     const { complaints } = await runPlan(createPlan({ seed, seconds: 6, witness: true }));
     assert.deepEqual(complaints, [], `npm run suite -- sim --witness --seed ${seed}`);
@@ -20,7 +20,7 @@ test("a bystander keeps its lease, lock and events when half of the members or t
   for (const seed of [2, 3]) assert.equal(await simulateBystanders({ seed, witness: true, disturbances }), undefined);
 });
 
-test("a bystander is served in every partition that leaves a quorum, and notices if it is not", async () => {
+test("a client is served in partitions that leave a quorum, and the simulation detects the outage if the witness hangs", async () => {
   const plan = { witness: true, disturbances: ["partition"] } as const;
   for (let seed = 1; seed <= 24; seed += 3) assert.equal(await simulateBystanders({ ...plan, seed }), undefined);
   // Seed 4 cuts only the link between the two members.

@@ -5,16 +5,16 @@ const path = "packages/raft/src/log.ts";
 const word = "TO" + "DO";
 
 testSamples("reminderRule() refuses", reminderRule, [
-  { name: "a reminder in a line", path, text: `a();\n// ${word}: later`, expected: [`2 ${word}`] },
+  { name: "a reminder in a line comment", path, text: `a();\n// ${word}: later`, expected: [`2 ${word}`] },
   {
-    name: "one inside a block, inside a function",
+    name: "a reminder in a block comment inside a function",
     path,
     text: `f(() => {\n /* b\n ${word}(#1) */\n});`,
     expected: [`3 ${word}`],
   },
-  { name: "one behind code", path, text: `a(); // ${"FIX" + "ME"} x`, expected: [`1 ${"FIX" + "ME"}`] },
+  { name: "a reminder after code", path, text: `a(); // ${"FIX" + "ME"} x`, expected: [`1 ${"FIX" + "ME"}`] },
   {
-    name: "one in a doc comment",
+    name: "a reminder in a doc comment",
     path,
     text: `/** ${word} describe. */\nexport const a = 1;`,
     expected: [`1 ${word}`],
@@ -22,15 +22,15 @@ testSamples("reminderRule() refuses", reminderRule, [
 ]);
 
 testSamples("reminderRule() accepts", reminderRule, [
-  { name: "the word in a string", path, text: `const a = "// ${word}";\nconst b = \`${word}\`;`, expected: [] },
+  { name: "a reminder word in a string", path, text: `const a = "// ${word}";\nconst b = \`${word}\`;`, expected: [] },
 ]);
 
 testSamples("deadCodeRule() refuses", deadCodeRule, [
-  { name: "a statement", path, text: "// const a = compute(1);\nb();", expected: ["1 commented-out code"] },
-  { name: "a call", path, text: "b();\n// flush(now);", expected: ["2 commented-out code"] },
-  { name: "a block", path, text: "/*\nif (ready) {\n  go();\n}\n*/\nb();", expected: ["1 commented-out code"] },
+  { name: "a commented-out const", path, text: "// const a = compute(1);\nb();", expected: ["1 commented-out code"] },
+  { name: "a commented-out call", path, text: "b();\n// flush(now);", expected: ["2 commented-out code"] },
+  { name: "an if block", path, text: "/*\nif (ready) {\n  go();\n}\n*/\nb();", expected: ["1 commented-out code"] },
   {
-    name: "a declaration without semicolon",
+    name: "a commented-out return without a semicolon",
     path,
     text: "// return left + f(right)\nb();",
     expected: ["1 commented-out"],
@@ -62,7 +62,7 @@ testSamples("openingRule() refuses", openingRule, [
 ]);
 
 testSamples("openingRule() accepts", openingRule, [
-  { name: "a block comment", path, text: "/**\n * What it is.\n */\nexport const b = 1;", expected: [] },
+  { name: "a leading block comment", path, text: "/**\n * What it is.\n */\nexport const b = 1;", expected: [] },
   {
     name: "line comments after a shebang",
     path: "scripts/a.mjs",
@@ -70,18 +70,18 @@ testSamples("openingRule() accepts", openingRule, [
     expected: [],
   },
   { name: "a file of re-exports", path, text: 'export { a } from "./a.ts";', expected: [] },
-  { name: "a test", path: "packages/raft/src/log.test.ts", text: "a();", expected: [] },
+  { name: "a test without a comment", path: "packages/raft/src/log.test.ts", text: "a();", expected: [] },
 ]);
 
 testSamples("contractRule() refuses", contractRule, [
   {
-    name: "a few words",
+    name: "a doc comment of three words",
     path,
     text: "/** The other members. */\nexport const a = 1;",
     expected: ["1 a doc comment is too"],
   },
   {
-    name: "a riddle, however long",
+    name: "a long doc comment that begins with What",
     path,
     text: "a();\n/**\n * What the store works with when it is opened.\n */\nexport const a = 1;",
     expected: ["2 a doc comment begins with a riddle"],
@@ -90,7 +90,7 @@ testSamples("contractRule() refuses", contractRule, [
 
 testSamples("contractRule() accepts", contractRule, [
   { name: "five words", path, text: "/** Members except this one, sorted. */\nexport const a = 1;", expected: [] },
-  { name: "a tag", path, text: "/** @deprecated Use b. */\nexport const a = 1;", expected: [] },
+  { name: "a short comment with a tag", path, text: "/** @deprecated Use b. */\nexport const a = 1;", expected: [] },
   { name: "short comments inside functions", path, text: "/* one. */\n// two.\na();", expected: [] },
-  { name: "anything in tests", path: "packages/raft/src/log.test.ts", text: "/** One. */\na();", expected: [] },
+  { name: "short comments in tests", path: "packages/raft/src/log.test.ts", text: "/** One. */\na();", expected: [] },
 ]);

@@ -7,8 +7,8 @@ import { parseSource } from "./source.ts";
 const path = "packages/raft/src/log.ts";
 
 testSamples("defaultExportRule() refuses", defaultExportRule, [
-  { name: "an expression", path, text: "export default 1;", expected: ["1 export it by name"] },
-  { name: "a function", path, text: "a();\nexport default function b() {}", expected: ["2 export it by name"] },
+  { name: "a default-exported expression", path, text: "export default 1;", expected: ["1 export it by name"] },
+  { name: "a default function", path, text: "a();\nexport default function b() {}", expected: ["2 export it by name"] },
 ]);
 
 testSamples("defaultExportRule() accepts", defaultExportRule, [
@@ -25,7 +25,7 @@ test("documentationFindings() lists undocumented exports of every kind", () => {
   for (const kind of kinds) assert.deepEqual(gaps(`b();\nexport ${kind}`), ["2 export a has no doc comment"]);
 });
 
-test("documentationFindings() sees exports listed at the end of a file", () => {
+test("documentationFindings() reports an undocumented declaration that is exported by a separate export list", () => {
   assert.deepEqual(gaps("const a = 1;\nexport { a as b };"), ["1 export a has no doc comment"]);
 });
 
@@ -35,7 +35,7 @@ test("documentationFindings() accepts documented exports, overloads and types de
   assert.deepEqual(gaps("/** Doc. */\nexport const a = 1;", overloads, derived, "const internal = 1;"), []);
 });
 
-test("documentationFindings() counts a file's opening comment only for its main export", () => {
+test("documentationFindings() lets a file's opening comment document only the export that is named after the file", () => {
   const text = '/** What it is. */\nimport { a } from "./a.ts";\nexport class ReadOnly {}\nexport class Other {}';
   const found = documentationFindings([parseSource("packages/raft/src/read-only.ts", text)]);
   assert.deepEqual(
@@ -50,7 +50,7 @@ test("documentationFindings() allows one undocumented export in twenty, but not 
   assert.equal(gaps(`${documented}export const b = 1;\nexport const c = 1;`).length, 2);
 });
 
-test("documentationFindings() judges each workspace by itself", () => {
+test("documentationFindings() computes the share of documented exports separately for each workspace", () => {
   const full = parseSource("packages/wire/src/a.ts", "/** Doc. */\nexport const a = 1;\n".repeat(100));
   const poor = parseSource("packages/raft/src/b.ts", "export const b = 1;");
   assert.deepEqual(

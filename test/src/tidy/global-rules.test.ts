@@ -6,19 +6,19 @@ const path = "packages/server/src/state/lease/lessor.ts";
 testSamples("globalRule() refuses", globalRule, [
   { name: "the wall clock", path, text: "const a = Date.now();", expected: ["1 Date.now outside adapters/"] },
   {
-    name: "a date of now",
+    name: "a Date of the current time",
     path,
     text: "const a = new Date();\nconst b = Date();",
     expected: ["1 new Date()", "2 Date()"],
   },
   {
-    name: "the dice",
+    name: "random number sources",
     path,
     text: "const a = Math.random();\ncrypto.randomUUID();",
     expected: ["1 Math.random", "2 crypto"],
   },
   {
-    name: "timers and turns of the event loop",
+    name: "timers, setImmediate and queueMicrotask",
     path,
     text: "setTimeout(f, 1);\nsetInterval(f, 1);\nsetImmediate(f);\nqueueMicrotask(f);\nAbortSignal.timeout(1);",
     expected: ["1 setTimeout", "2 setInterval", "3 setImmediate", "4 queueMicrotask", "5 AbortSignal.timeout"],
@@ -30,13 +30,13 @@ testSamples("globalRule() refuses", globalRule, [
     expected: ["1 process", "2 Buffer", "3 performance", "4 NodeJS"],
   },
   {
-    name: "a detour through globalThis",
+    name: "a timer reached through globalThis",
     path,
     text: "globalThis.setTimeout(f, 1);",
     expected: ["1 globalThis"],
   },
   {
-    name: "real time in testing/",
+    name: "setImmediate in a testing/ folder",
     path: "packages/raft/src/testing/network.ts",
     text: "setImmediate(f);",
     expected: ["1 setImmediate"],
@@ -48,7 +48,7 @@ testSamples("globalRule() refuses", globalRule, [
     expected: ["1 setTimeout"],
   },
   {
-    name: "the browser in views",
+    name: "browser globals in dashboard views",
     path: "packages/dashboard/src/ui/a.tsx",
     text: "const a = <b title={document.title} />;\nlocation.hash;",
     expected: ["1 document", "2 location"],
@@ -57,27 +57,27 @@ testSamples("globalRule() refuses", globalRule, [
 
 testSamples("globalRule() accepts", globalRule, [
   {
-    name: "members that only share a banned name",
+    name: "properties and methods that are named like a banned global",
     path,
     text: "interface A { process(): void; fetch: number }\na.process();\nconst b = { performance: 1 };\nconst { fetch: c } = a;",
     expected: [],
   },
   {
-    name: "names the file declares itself",
+    name: "a local variable that shadows a banned global",
     path,
     text: "function f(process: number) { return process; }",
     expected: [],
   },
   { name: "a date made from a number", path, text: "const a = new Date(wallMs).toISOString();", expected: [] },
-  { name: "adapters/", path: "packages/server/src/adapters/clock.ts", text: "Date.now();", expected: [] },
+  { name: "the clock in adapters/", path: "packages/server/src/adapters/clock.ts", text: "Date.now();", expected: [] },
   { name: "tests", path: "packages/server/src/state/lease/lessor.test.ts", text: "setImmediate(f);", expected: [] },
   {
-    name: "the browser in its adapters, and its words elsewhere",
+    name: "browser globals in the dashboard's adapters",
     path: "packages/dashboard/src/adapters/page.ts",
     text: "document.title;",
     expected: [],
   },
-  { name: "words of the browser in a member", path, text: "location.hash;", expected: [] },
-  { name: "tools", path: "bench/src/load.ts", text: "process.exit();", expected: [] },
-  { name: "the process in the root", path: "packages/server/src/main.ts", text: "process.argv;", expected: [] },
+  { name: "the name of a browser global in server code", path, text: "location.hash;", expected: [] },
+  { name: "process in benchmark tools", path: "bench/src/load.ts", text: "process.exit();", expected: [] },
+  { name: "process in main.ts", path: "packages/server/src/main.ts", text: "process.argv;", expected: [] },
 ]);

@@ -9,14 +9,14 @@ testSamples("fileNameRule() refuses", fileNameRule, [
     text: "",
     expected: ["1 folder name read_only"],
   },
-  { name: "a drawer file", path: "packages/raft/src/utils.ts", text: "", expected: ['1 "utils" says nothing'] },
+  { name: "a file named utils", path: "packages/raft/src/utils.ts", text: "", expected: ['1 "utils" says nothing'] },
   {
-    name: "a drawer's test",
+    name: "a test file named helpers",
     path: "packages/raft/src/helpers.test.ts",
     text: "",
     expected: ['1 "helpers" says nothing'],
   },
-  { name: "a drawer folder", path: "packages/raft/src/common/a.ts", text: "", expected: ['1 "common" says nothing'] },
+  { name: "a common/ folder", path: "packages/raft/src/common/a.ts", text: "", expected: ['1 "common" says nothing'] },
 ]);
 
 testSamples("fileNameRule() accepts", fileNameRule, [
@@ -27,14 +27,14 @@ testSamples("fileNameRule() accepts", fileNameRule, [
 const path = "packages/raft/src/role.ts";
 
 testSamples("constantNameRule() refuses", constantNameRule, [
-  { name: "capitals", path, text: "a();\nexport const PAGE_BYTES = 4096;", expected: ["2 constant PAGE_BYTES"] },
-  { name: "an object without a type", path, text: "const Role = { leader: 1 };", expected: ["1 constant Role"] },
+  { name: "UPPER_CASE", path, text: "a();\nexport const PAGE_BYTES = 4096;", expected: ["2 constant PAGE_BYTES"] },
+  { name: "a PascalCase object constant", path, text: "const Role = { leader: 1 };", expected: ["1 constant Role"] },
 ]);
 
 testSamples("constantNameRule() accepts", constantNameRule, [
   { name: "camelCase", path, text: "export const pageBytes = 4096;", expected: [] },
   {
-    name: "a table that shares its name with a type",
+    name: "a PascalCase constant that shares its name with a type",
     path,
     text: "export const Role = { leader: 1 } as const;\nexport type Role = (typeof Role)[keyof typeof Role];",
     expected: [],

@@ -19,7 +19,7 @@ testSamples("functionSizeRule() refuses", functionSizeRule, [
     expected: ["2 long has 71 lines", "74 b has 72 lines"],
   },
   {
-    name: "a long single test",
+    name: "a test body of 71 lines",
     path: "packages/raft/src/log.test.ts",
     text: `test("a", () => {\n${body(71)}});`,
     expected: ["1 a function has 71 lines"],
@@ -54,12 +54,12 @@ testSamples("fileSizeRule() refuses", fileSizeRule, [
 
 testSamples("fileSizeRule() accepts", fileSizeRule, [
   { name: "a file of 500 lines", path, text: "a();\n".repeat(500), expected: [] },
-  { name: "a table", path, text: `// A table.\nexport const table = [\n${rows(900)}] as const;`, expected: [] },
+  { name: "a data table", path, text: `// A table.\nexport const table = [\n${rows(900)}] as const;`, expected: [] },
   { name: "a generated file", path: "packages/proto/src/generated/rpc.ts", text: "a();\n".repeat(900), expected: [] },
 ]);
 
 testSamples("packedDeclarationRule()", packedDeclarationRule, [
-  { name: "rejects const", path, text: "const [a, b] = [x, y];", expected: ["1 write one declaration"] },
+  { name: "rejects const [a,b] = [x,y]", path, text: "const [a, b] = [x, y];", expected: ["1 write one declaration"] },
   { name: "rejects let in a loop", path, text: "for (let [a, b] = [0, 1]; ; );", expected: ["1 write one"] },
   { name: "rejects a type assertion", path, text: "const [a, b] = [x, y] as const;", expected: ["1 write one"] },
   { name: "accepts a swap", path, text: "[a, b] = [b, a];", expected: [] },

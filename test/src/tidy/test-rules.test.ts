@@ -4,9 +4,9 @@ import { switchedOffRule } from "./test-rules.ts";
 const path = "packages/raft/src/log.test.ts";
 
 testSamples("switchedOffRule() refuses", switchedOffRule, [
-  { name: "a test that hides others", path, text: 'test.only("a", f);', expected: ["1 test.only"] },
+  { name: "a test marked with .only", path, text: 'test.only("a", f);', expected: ["1 test.only"] },
   {
-    name: "a test that is off",
+    name: "a test marked with .skip or .todo",
     path,
     text: 'it.skip("a", f);\ndescribe.todo("b");',
     expected: ["1 it.skip", "2 describe.todo"],
@@ -14,5 +14,5 @@ testSamples("switchedOffRule() refuses", switchedOffRule, [
 ]);
 
 testSamples("switchedOffRule() accepts", switchedOffRule, [
-  { name: "a plain test", path, text: 'test("a", { skip: missing && "no etcd here" }, f);', expected: [] },
+  { name: "a conditional skip", path, text: 'test("a", { skip: missing && "no etcd here" }, f);', expected: [] },
 ]);

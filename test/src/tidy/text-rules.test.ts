@@ -5,7 +5,7 @@ import { textFindings } from "./text-rules.ts";
 const rulesOf = (path: string, text: string): string[] =>
   textFindings(path, text).map(({ line, rule }) => `${line} ${rule}`);
 
-test("textFindings() refuses paths of one machine", () => {
+test("textFindings() refuses machine-specific paths, such as home directories", () => {
   const paths = [
     "/ho" + "me/ann/etcd",
     "/Us" + "ers/Ann/etcd",
@@ -16,11 +16,11 @@ test("textFindings() refuses paths of one machine", () => {
   for (const path of paths) assert.deepEqual(rulesOf("README.md", `a\nrun ${path}/x`), ["2 machine paths"]);
 });
 
-test("textFindings() accepts system paths, and folders that only end like one", () => {
+test("textFindings() accepts system paths, and relative paths that contain a folder named work or root", () => {
   assert.deepEqual(rulesOf("README.md", "/etc/etcd, /tmp/x, /var/lib/etcd, ./work/x, packages/work/x, ~/root/a"), []);
 });
 
-test("textFindings() refuses packages resolved from another registry", () => {
+test("textFindings() refuses packages resolved from a registry other than npmjs.org", () => {
   assert.deepEqual(rulesOf("package-lock.json", '"resolved":' + ' "http://mirror:4873/a.tgz"'), ["1 registry hosts"]);
   assert.deepEqual(rulesOf("package-lock.json", '"resolved": "https://registry.npmjs.org/a/-/a-1.0.0.tgz"'), []);
   assert.deepEqual(rulesOf("package-lock.json", '"resolved": "packages/raft"'), []);

@@ -18,11 +18,11 @@ function expectNone(findings: readonly Finding[]): void {
 }
 
 const rules: readonly { readonly promise: string; readonly rule: Rule }[] = [
-  { promise: "imports point downward, through index.ts and package names", rule: importRule },
+  { promise: "code imports only lower layers, through index.ts or package names", rule: importRule },
   { promise: "only adapters use the clock, random numbers, the process and the event loop", rule: globalRule },
   { promise: "no function exceeds its line limit", rule: functionSizeRule },
   { promise: "no file exceeds its line limit", rule: fileSizeRule },
-  { promise: "no object literal is spread", rule: literalSpreadRule },
+  { promise: "no spread operator is applied to an object literal", rule: literalSpreadRule },
   { promise: "no declaration destructures an array literal", rule: packedDeclarationRule },
   { promise: "no comment is a to-do note", rule: reminderRule },
   { promise: "there is no commented-out code", rule: deadCodeRule },

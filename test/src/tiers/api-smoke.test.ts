@@ -1,4 +1,4 @@
-/** One write and one read through each API generation, the client and etcdctl, against a real server process. Needs only Node. */
+/** Writes and reads a key through each API version, the client and etcdctl, against a real server process. Needs only Node. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, op } from "@etcd-ts/client";
@@ -61,14 +61,14 @@ test("v2 stores a value and delivers it to a watch", async () => {
   assert.equal(event.node.value, "three");
 });
 
-test("0.4 serves the same key through /v1 and /v2", async () => {
+test("a listener in the 0.4 dialect serves the same key through /v1 and /v2", async () => {
   await request(`${urls["0.4"]}/v1/keys/v1`, form("POST", { value: "four" }));
 
   const { node } = JSON.parse(await request(`${urls["0.4"]}/v2/keys/v1`));
   assert.equal(node.value, "four");
 });
 
-test("the lock module reports its holder", async () => {
+test("the lock module returns the value of a lock's current holder", async () => {
   const url = `${urls["0.4"]}/mod/v2/lock/job`;
 
   await request(`${url}?ttl=600`, form("POST", { value: "holder" }));
@@ -76,7 +76,7 @@ test("the lock module reports its holder", async () => {
   assert.equal(await request(url), "holder");
 });
 
-test("0.2 returns flat responses", async () => {
+test("a listener in the 0.2 dialect returns the value at the top level of the response, not inside a node", async () => {
   const url = `${urls["0.2"]}/v2/keys/flat`;
 
   await request(url, form("PUT", { value: "five" }));
@@ -84,7 +84,7 @@ test("0.2 returns flat responses", async () => {
   assert.equal(JSON.parse(await request(url)).value, "five");
 });
 
-test("the client watches a write that it makes under a lock", async () => {
+test("the client's watch receives a write that the client makes while holding a lock", async () => {
   using client = new EtcdClient({ endpoints: urls.current });
   const watcher = client.watch({ prefix: "client/" });
   await watcher.started();

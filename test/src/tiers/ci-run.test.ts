@@ -1,4 +1,4 @@
-/** `.ci/run` with made-up stages. Scripts stand in for npm, apt and the service manager, and only record their calls. */
+/** Tests `.ci/run` with made-up stages. Scripts stand in for npm, apt and the service manager, and only record their calls. */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ async function runCi(t: TestContext, args: readonly string[]) {
 }
 
 describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () => {
-  test("a failed step fails the run, stops no other step or stage, and keeps the output", async (t) => {
+  test("a failed step fails the run, but later steps and stages still run, and the logs are kept", async (t) => {
     const { code, stdout, artifacts } = await runCi(t, ["bad", "good"]);
 
     assert.equal(code, 1);
@@ -61,7 +61,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.match(stdout, /FAILED in aborted: it ended early/);
   });
 
-  test("an optional stage reports that it did not run, and a successful run keeps nothing", async (t) => {
+  test("an optional stage reports that it did not run, and a successful run leaves no artifacts", async (t) => {
     const { code, stdout, artifacts } = await runCi(t, ["optional"]);
 
     assert.equal(code, 0);
@@ -74,7 +74,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.equal((await runCi(t, ["god"])).code, 2);
   });
 
-  test("stops only a service that the run installed and that was not running before", async (t) => {
+  test(".ci/run stops only the services that it installed and that were not running before", async (t) => {
     const { stdout } = await runCi(t, ["served"]);
 
     assert.match(stdout, /^apt-get install .* etcd-server pgbouncer$/m);

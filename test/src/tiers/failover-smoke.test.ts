@@ -1,10 +1,10 @@
-/** One failover of three real server processes. Needs only Node. */
+/** Tests one failover of three real server processes. Needs only Node. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient } from "@etcd-ts/client";
 import { ProcessCluster } from "../harness/index.ts";
 
-test("three members keep their data and take writes after the leader is killed, which then catches up", async (t) => {
+test("three members keep their data and accept writes after the leader is killed, and the old leader catches up on restart", async (t) => {
   const cluster = await ProcessCluster.start(3);
   t.after(() => cluster.stop());
   using client = new EtcdClient({ endpoints: cluster.endpoints.split(",") });

@@ -1,4 +1,4 @@
-/** The reporter and the unit guard of `npm test`, on small test files in a real test run. */
+/** Tests scripts/test-reporter.mjs and scripts/unit-guard.mjs, which `npm test` uses, by running small test files. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

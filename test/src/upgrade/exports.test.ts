@@ -29,7 +29,7 @@ async function exportsWith(changes: Partial<typeof released>): Promise<Surface> 
   }
 }
 
-it("a renamed export with an alias passes", async () => {
+it("expectKept() accepts a renamed export if the old name remains as an alias", async () => {
   const now = await exportsWith({ "packages/a/node.js": "export function notify() {}; export const tell = notify;" });
 
   expectKept(await exportsWith({}), now);
@@ -42,7 +42,7 @@ for (const [gone, changes] of Object.entries({
   "a/node": { "packages/a/package.json": manifest("a", {}) },
   "whole Client.get": { "index.js": "export class Client {}" },
 })) {
-  it(`the loss of "${gone}" is reported`, async () => {
+  it(`expectKept() reports the removed export "${gone}"`, async () => {
     const before = await exportsWith({});
     const now = await exportsWith(changes);
 

@@ -1,4 +1,4 @@
-/** The supervisor tolerates only the known crash of a release, whenever it happens. */
+/** Tests that the upgrade suite's `Supervisor` tolerates only a crash whose output matches the build's `knownCrash`. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setImmediate as settle } from "node:timers/promises";
@@ -34,7 +34,7 @@ async function start(build: Build) {
   return { member, supervisor };
 }
 
-it("a serving member is restarted after its known crash, which is counted", async () => {
+it("the supervisor restarts a member after its build's known crash, and records the crash", async () => {
   const { member, supervisor } = await start(old);
   const crashed = member.process;
   await crashed.crash("known");
@@ -45,8 +45,8 @@ it("a serving member is restarted after its known crash, which is counted", asyn
 });
 
 for (const [title, build, output] of [
-  ["another crash of that release is a failure", old, "other"],
-  ["the same crash of another build is a failure", { root: "new" }, "known"],
+  ["the supervisor fails on a crash other than the build's known crash", old, "other"],
+  ["the supervisor fails on a crash that is known only for another build", { root: "new" }, "known"],
 ] as const) {
   it(title, async () => {
     const { member, supervisor } = await start(build);
@@ -56,14 +56,14 @@ for (const [title, build, output] of [
   });
 }
 
-it("a crash loop is a failure", async () => {
+it("the supervisor fails when a member hits its known crash 10 times", async () => {
   const { member, supervisor } = await start(old);
   for (let count = 0; count < 10; count++) await member.process.crash("known");
 
   await assert.rejects(supervisor.failed, /crashed 10 times/);
 });
 
-it("a shutdown that ends with an error is a failure", async () => {
+it("Supervisor.stop() rejects if the member exits with a non-zero code", async () => {
   const { member, supervisor } = await start(old);
   member.process.shutdownCode = 2;
 

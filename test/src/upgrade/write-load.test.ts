@@ -29,7 +29,7 @@ for (const [what, responses] of Object.entries({
   "a refused connection": { v2: failing({ cause: { code: "ECONNREFUSED" } }) },
   "a v2 write without a leader": { v2: raftError("etcdserver: no leader") },
 })) {
-  it(`${what} is tolerated and counted`, async (t) => {
+  it(`WriteLoad tolerates ${what}, and counts it as an outage`, async (t) => {
     const load = await loadWith(t, responses);
 
     load.expectNoRejection();
@@ -43,7 +43,7 @@ for (const [what, responses] of Object.entries({
   "a response that is not JSON": { v2: async () => new Response("404 page not found", { status: 404 }) },
   "a new v2 key that already exists": { v2: async () => Response.json({}) },
 })) {
-  it(`${what} is a rejection`, async (t) => {
+  it(`WriteLoad reports ${what} as a rejected write`, async (t) => {
     const load = await loadWith(t, responses);
 
     assert.throws(() => load.expectNoRejection(), /rejected/);

@@ -7,7 +7,7 @@ import { connect as connectTls, createServer as createTlsServer } from "node:tls
 import { DirectWriter, readDirectly, writeToStream } from "./direct-socket.ts";
 
 const file = (name: string) => readFileSync(new URL(`../../src/adapters/testdata/${name}`, import.meta.url));
-/** More bytes than the kernel buffers for a connection. */
+/** A payload that is larger than the kernel's socket buffers. */
 const much = Buffer.alloc(32 * 1024 * 1024, "a text of a length that divides nothing..");
 
 /** Returns both ends of a new connection; `ours` is the server's end. */
@@ -25,7 +25,7 @@ async function connected(t: TestContext, kind: string): Promise<{ ours: Socket; 
   return { ours, theirs };
 }
 
-/** Reads directly into `chunks`; `next` resolves after the next chunk. */
+/** Collects the socket's data in `chunks` with `readDirectly`. The returned `next()` resolves when another chunk arrives. */
 function reading(socket: Socket) {
   const chunks: Uint8Array[] = [];
   readDirectly(socket, (chunk) => {
@@ -92,7 +92,7 @@ for (const kind of ["TCP", "TLS"]) {
   }
 }
 
-test("a short write bypasses the stream", async (t) => {
+test("DirectWriter sends a small write without going through the socket's stream", async (t) => {
   const { ours, theirs } = await connected(t, "TCP");
   assert.equal(new DirectWriter(ours).write(Buffer.from("word")), true);
   assert.equal(String(await once(theirs, "data")), "word");
@@ -135,7 +135,7 @@ test("a socket whose handle lacks the expected internals is read and written thr
   assert.equal(ours.bytesWritten, 4);
 });
 
-test("a small chunk that waits behind an unfinished write does not keep its slab alive", async (t) => {
+test("a small chunk that is queued behind an unfinished write is copied, so that it does not retain its large backing buffer", async (t) => {
   const { ours } = await connected(t, "TCP");
   const write = t.mock.method(ours, "write");
 

@@ -53,7 +53,7 @@ describe("a TLS listener", () => {
     return result;
   }
 
-  it("serves gRPC to a client that negotiates h2, and exposes its certificate", async () => {
+  it("a TLS listener serves gRPC to a client that negotiates h2, and passes the client's certificate to the handler", async () => {
     const result = await who({ key: file("client.key"), cert: file("client.crt") });
     assert.equal(result.ok, true);
     assert.deepEqual(peers.at(-1)?.tls, {
@@ -67,12 +67,12 @@ describe("a TLS listener", () => {
     });
   });
 
-  it("serves a client without a certificate", async () => {
+  it("a TLS listener with optional client certificates serves a client that has none, and marks it as unverified", async () => {
     assert.equal((await who({})).ok, true);
     assert.deepEqual(peers.at(-1)?.tls, { isVerified: false, certificate: undefined });
   });
 
-  it("serves HTTP/1.1 on the same port", async () => {
+  it("a TLS listener serves HTTP/1.1 on the same port as gRPC", async () => {
     const body = await new Promise((resolve, reject) => {
       request({ host: "127.0.0.1", port: listener.port, ca, agent: false }, (response) => {
         response.setEncoding("utf8").on("data", resolve);
@@ -83,7 +83,7 @@ describe("a TLS listener", () => {
     assert.equal(body, "plain");
   });
 
-  it("detects the protocol from the first bytes when the client negotiates none", async () => {
+  it("a TLS listener detects the protocol from the first bytes if the client does not use ALPN", async () => {
     const socket = connectTls({ host: "127.0.0.1", port: listener.port, ca });
     socket.write("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
     const head = await new Promise<string>((resolve) => socket.once("data", (chunk) => resolve(String(chunk))));
@@ -91,7 +91,7 @@ describe("a TLS listener", () => {
     socket.destroy();
   });
 
-  it("drops a client that does not finish the handshake, and one that sends nothing after it", async () => {
+  it("a TLS listener disconnects a client that does not finish the handshake, or that sends nothing after the handshake", async () => {
     const silent = connectTcp({ host: "127.0.0.1", port: listener.port });
     await new Promise((resolve) => silent.once("close", resolve).resume());
     assert.equal(failures.length, 1);
@@ -101,11 +101,11 @@ describe("a TLS listener", () => {
 });
 
 describe("certificateOf()", () => {
-  it("reads the names that follow one of an unknown type", () => {
+  it("certificateOf() skips a SAN of an unknown type, and still reads the SANs after it", () => {
     assert.deepEqual(certificateOf("x", "URI:a:1, X400Name:<unsupported>, URI:b:2").uris, ["a:1", "b:2"]);
   });
 
-  it("handles separators inside a name", () => {
+  it("certificateOf() does not split a quoted SAN at a comma inside the quotes", () => {
     const found = certificateOf("x", 'DNS:a.test, URI:"http://b/, DNS:evil.test", IP Address:10.0.0.1');
     assert.deepEqual(found.dnsNames, ["a.test"]);
     assert.deepEqual(found.uris, ["http://b/, DNS:evil.test"]);
@@ -114,7 +114,7 @@ describe("certificateOf()", () => {
 });
 
 describe("connecting over TLS", () => {
-  it("refuses a server that does not select h2 by ALPN, if that is required", async (t) => {
+  it("connect() refuses a server that does not select h2 by ALPN only if requiresAlpn is set", async (t) => {
     const server = createTlsServer({ key: file("server.key"), cert: file("server.crt") }, (socket) => {
       socket.on("error", () => {}).resume();
     });

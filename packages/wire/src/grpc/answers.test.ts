@@ -13,19 +13,19 @@ const prefix = (flag: number, size: number) => new Uint8Array([flag, 0, 0, 0, si
 /** Invalid gRPC requests, and grpc-go's responses: HTTP status, code and message. */
 const answers: [string, Record<string, string>, Uint8Array, [string, string, string]][] = [
   [
-    "no gRPC",
+    "a non-gRPC content type",
     { "content-type": "text/plain" },
     prefix(0, 0),
     ["415", "3", 'invalid gRPC request content-type "text/plain"'],
   ],
   [
-    "almost gRPC",
+    "a content type that only starts with application/grpc",
     { "content-type": "application/grpcx" },
     prefix(0, 0),
     ["415", "3", 'invalid gRPC request content-type "application/grpcx"'],
   ],
   [
-    "no POST",
+    "a method other than POST",
     { ":method": "GET" },
     prefix(0, 0),
     ["405", "13", 'Received a HEADERS frame with :method "GET" which should be POST'],
@@ -52,12 +52,12 @@ const answers: [string, Record<string, string>, Uint8Array, [string, string, str
   ],
   ["an unknown message flag", {}, prefix(2, 0), ["200", "13", "grpc: received unexpected payload format 2"]],
   ["no message", {}, new Uint8Array(0), ["200", "2", "EOF"]],
-  ["a message cut short", {}, prefix(0, 9), ["200", "2", "unexpected EOF"]],
+  ["a truncated message", {}, prefix(0, 9), ["200", "2", "unexpected EOF"]],
 ];
 
-describe("a server responds to", () => {
+describe("a gRPC server's responses to unusual requests", () => {
   for (const [name, changes, payload, expected] of answers) {
-    it(`${name} as grpc-go does`, () => {
+    it(`the server responds to a request with ${name} as grpc-go does`, () => {
       const link = RawLink.greeted();
       link.peer.headers(1, changed(changes));
       link.peer.frame(FrameType.data, 1, 1, payload);
@@ -70,7 +70,7 @@ describe("a server responds to", () => {
 
   const accepted = ["application/grpc+proto", "application/grpc;charset=utf-8"];
   for (const type of accepted) {
-    it(`the content type ${type} like application/grpc`, () => {
+    it(`the server treats the content type ${type} like application/grpc`, () => {
       const link = RawLink.greeted();
       link.peer.headers(1, changed({ "content-type": type }));
       link.peer.frame(FrameType.data, 1, 1, prefix(0, 0));
@@ -79,7 +79,7 @@ describe("a server responds to", () => {
     });
   }
 
-  it("a unary request without waiting for the client's half-close, and then resets the stream with NO_ERROR", () => {
+  it("the server responds to a unary request before the client's half-close, and then resets the stream with NO_ERROR", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(3), false);

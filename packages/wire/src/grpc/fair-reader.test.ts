@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ManualClock, MemoryStream } from "../testing/index.ts";
 import { FairReader } from "./fair-reader.ts";
 
-/** A reader whose listener has just taken three milliseconds for one chunk. */
+/** Returns a reader whose listener has just spent 3 ms processing one chunk. */
 function afterSlowChunk() {
   const [client, server] = MemoryStream.pair();
   const turns: (() => void)[] = [];
@@ -22,7 +22,7 @@ function afterSlowChunk() {
   return { reader, server, endTurn: () => turns.shift()!() };
 }
 
-test("a connection that has used its share of a turn is not read again until the next turn", () => {
+test("a connection that has used up its time budget in an event loop turn is not read again until the next turn", () => {
   const { reader, server, endTurn } = afterSlowChunk();
   reader.resume();
   assert.equal(server.isPaused, true);
@@ -30,7 +30,7 @@ test("a connection that has used its share of a turn is not read again until the
   assert.equal(server.isPaused, false);
 });
 
-test("the end of the turn does not undo a pause for backpressure", () => {
+test("a reader that was paused for backpressure stays paused when the event loop turn ends", () => {
   const { reader, server, endTurn } = afterSlowChunk();
   reader.pause();
   endTurn();

@@ -7,7 +7,7 @@ import type { CallEnd, ReplyPieces, UnaryCall, UnaryResult } from "./index.ts";
 const highWaterSize = 64 * 1024;
 const pieceSize = 40_000;
 
-/** Bytes whose values depend on their position. */
+/** Returns test bytes whose values depend on their position. */
 function pattern(sizeBytes: number, at = 0): Uint8Array {
   return Uint8Array.from({ length: sizeBytes }, (_, index) => ((at + index) * 31 + ((at + index) >> 8)) & 255);
 }
@@ -76,8 +76,8 @@ function serving(
   return { link, producer: producer!, result: () => result, codes };
 }
 
-describe("a reply in pieces", () => {
-  it("arrives as one message, for any size and any split", () => {
+describe("replyInPieces()", () => {
+  it("a reply that is written in pieces arrives as one message, for any message size and piece size", () => {
     const sizes = fc.record({ size: fc.nat(200_000), pieceSize: fc.integer({ min: 500, max: 100_000 }) });
     fc.assert(
       fc.property(sizes, ({ size, pieceSize }) => {
@@ -97,7 +97,7 @@ describe("a reply in pieces", () => {
     );
   });
 
-  it("buffers at most the high-water mark plus one piece for a client that does not read", () => {
+  it("replyInPieces() buffers at most the high-water mark plus one piece for a client that does not read", () => {
     const message = pattern(2_000_000);
     const { link, producer, result } = serving(message);
     link.clientEnd.isPaused = true;
@@ -113,7 +113,7 @@ describe("a reply in pieces", () => {
     assert.deepEqual(end.message, message);
   });
 
-  it("does not starve other calls of the connection", () => {
+  it("an unfinished reply does not block other calls on the same connection", () => {
     const { link, producer, result } = serving(pattern(500_000));
     producer.go(100_000);
     let pong = false;
@@ -128,7 +128,7 @@ describe("a reply in pieces", () => {
     assert.equal(result()?.ok, true);
   });
 
-  it("notifies the producer once when the caller disconnects, and accepts no more data", () => {
+  it("when the client disconnects during a reply, onCancel fires once and write() returns false", () => {
     const { link, producer, codes } = serving(pattern(500_000));
     producer.go(100_000);
     link.settle();
@@ -140,7 +140,7 @@ describe("a reply in pieces", () => {
     assert.deepEqual(codes, [1]);
   });
 
-  it("is reset when the producer aborts or fails the call", () => {
+  it("a partly written reply ends with INTERNAL when the handler aborts it or fails the call, and the connection stays open", () => {
     for (const giveUp of ["abort", "fail"] as const) {
       const { link, producer, result, codes } = serving(pattern(500_000));
       producer.go(100_000);
@@ -156,7 +156,7 @@ describe("a reply in pieces", () => {
     }
   });
 
-  it("ends at the deadline of the call", () => {
+  it("an unfinished reply is cancelled at the deadline of the call", () => {
     const { link, producer, codes } = serving(pattern(500_000), { timeoutMs: 5_000 });
     producer.go(100_000);
     link.advance(4_000);
@@ -166,14 +166,14 @@ describe("a reply in pieces", () => {
     assert.equal(codes.length, 1);
   });
 
-  it("can be empty", () => {
+  it("replyInPieces(0) sends an empty message", () => {
     const { result } = serving(new Uint8Array(0));
     const end = result();
     assert.ok(end?.ok);
     assert.equal(end.message.length, 0);
   });
 
-  it("rejects writes if the call has already failed, and the client receives the original status", () => {
+  it("write() returns false if the call has already failed, and the client receives the original status", () => {
     let pieces: ReplyPieces | undefined;
     const link = new Link({}, (server) => {
       server.unary("/t.T/Fail", (call) => {
@@ -191,13 +191,13 @@ describe("a reply in pieces", () => {
     assert.equal(code, 5);
   });
 
-  it("must not be longer than announced", () => {
+  it("write() throws if the pieces exceed the size that was passed to replyInPieces()", () => {
     const { producer } = serving(pattern(100));
     assert.throws(() => producer.pieces.write(new Uint8Array(101)), /longer than announced/);
   });
 });
 
-describe("the reader of a reply in pieces", () => {
+describe("replyInPieces() with a slow client", () => {
   const limits = { sendStallMs: 10_000, sendRateMin: 10_000, writeStallMs: Number.POSITIVE_INFINITY };
 
   /** Alternates between stalling the reader and draining the transport; returns the number of rounds. */
@@ -213,7 +213,7 @@ describe("the reader of a reply in pieces", () => {
     }
   }
 
-  it("is aborted when it reads nothing for too long", () => {
+  it("a call is cancelled when its client reads nothing for sendStallMs", () => {
     const served = serving(pattern(2_000_000), { server: { limits } });
     served.link.clientEnd.isPaused = true;
     served.producer.go();
@@ -224,7 +224,7 @@ describe("the reader of a reply in pieces", () => {
     assert.deepEqual(served.codes, [1]);
   });
 
-  it("is not aborted for time spent waiting on a slow producer", () => {
+  it("time spent waiting for the handler's next piece does not count toward sendStallMs", () => {
     const message = pattern(300_000);
     const { link, producer, result } = serving(message, { server: { limits } });
     for (let until = 30_000; until <= message.length; until += 30_000) {
@@ -234,13 +234,13 @@ describe("the reader of a reply in pieces", () => {
     assert.equal(result()?.ok, true);
   });
 
-  it("gets more time as it reads data", () => {
+  it("a client that reads intermittently, but faster than sendRateMin, receives the whole reply", () => {
     const served = serving(pattern(3_000_000), { server: { limits } });
     assert.ok(readNowAndThen(served, 6_000) > 4);
     assert.equal(served.result()?.ok, true);
   });
 
-  it("is aborted when it reads more slowly than sendRateMin", () => {
+  it("a call is cancelled when its client reads more slowly than sendRateMin", () => {
     const served = serving(pattern(3_000_000), { server: { limits: { ...limits, sendRateMin: 10_000_000 } } });
     assert.equal(readNowAndThen(served, 6_000), 1);
     assert.equal(served.producer.cancelCount, 1);

@@ -4,7 +4,7 @@ import { Link } from "../testing/index.ts";
 
 const mebibyte = 1024 * 1024;
 
-test("over the limit, the streams with the most unsent data end with RESOURCE_EXHAUSTED, and the others continue", () => {
+test("when unsent data exceeds the limit, shed() ends only the stream with the largest backlog, with RESOURCE_EXHAUSTED", () => {
   const link = new Link({}, (server) =>
     server.stream("/test.Feed/Read", (call) =>
       call.onMessage(([count]) => {

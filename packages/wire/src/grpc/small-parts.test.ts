@@ -24,14 +24,14 @@ describe("grpc-timeout", () => {
     ["", undefined],
   ];
   for (const [text, expected] of texts) {
-    it(`reads ${JSON.stringify(text)} as ${expected} ms`, () => {
+    it(`parseTimeout(${JSON.stringify(text)}) returns ${expected}`, () => {
       const read = parseTimeout(text);
       if (expected === undefined) assert.equal(read, undefined);
       else assert.ok(Math.abs(read! - expected) < 1e-9);
     });
   }
 
-  it("is written rounded up, in at most eight digits", () => {
+  it("formatTimeout() rounds a timeout up, and writes at most eight digits", () => {
     fc.assert(
       fc.property(fc.double({ min: 0.001, max: 1e12, noNaN: true }), (timeoutMs) => {
         const text = formatTimeout(timeoutMs);
@@ -44,7 +44,7 @@ describe("grpc-timeout", () => {
 });
 
 describe("grpc-message", () => {
-  it("round-trips, encoded as printable ASCII", () => {
+  it("any status message is encoded as printable ASCII, and decodes to the original", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", maxLength: 40 }), (message) => {
         const escaped = encodeStatusMessage(message);
@@ -55,13 +55,13 @@ describe("grpc-message", () => {
     );
   });
 
-  it("keeps invalid escapes unchanged", () => {
+  it("decodeStatusMessage() leaves invalid percent escapes unchanged", () => {
     assert.equal(decodeStatusMessage("100%, %zz, %4"), "100%, %zz, %4");
   });
 });
 
 describe("base64 of metadata", () => {
-  it("agrees with Buffer, with padding and without", () => {
+  it("encodeBase64() matches Buffer but omits the padding, and decodeBase64() accepts padded and unpadded input", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 50 }), (bytes) => {
         const padded = Buffer.from(bytes).toString("base64");
@@ -73,12 +73,12 @@ describe("base64 of metadata", () => {
   });
 
   for (const text of ["a", "a=", "ab==c", "a b c", "%%%%", "abc\u0141"]) {
-    it(`refuses ${JSON.stringify(text)}`, () => assert.equal(decodeBase64(text), undefined));
+    it(`decodeBase64() rejects ${JSON.stringify(text)}`, () => assert.equal(decodeBase64(text), undefined));
   }
 });
 
 describe("metadata", () => {
-  it("keeps order and repeated names, in lower case", () => {
+  it("Metadata lowercases names, and preserves the order of entries and repeated names", () => {
     const metadata = Metadata.of([
       ["A", "1"],
       ["b", "2"],
@@ -95,7 +95,7 @@ describe("metadata", () => {
     assert.deepEqual([metadata.get("a"), metadata.getAll("a"), metadata.get("c")], ["1", ["1", "3"], undefined]);
   });
 
-  it("rejects values that cannot be transmitted", () => {
+  it("Metadata.add() throws for a name or value that cannot be transmitted, and on the shared Metadata.empty", () => {
     assert.throws(() => new Metadata().add("a b", "1"));
     assert.throws(() => new Metadata().add("a", "line\nbreak"));
     assert.throws(() => new Metadata().add("a", new Uint8Array(1)));

@@ -52,7 +52,7 @@ function serving(options: ConstructorParameters<typeof Link>[0] = {}): { link: L
 }
 
 describe("a streaming call", () => {
-  it("encodes messages in place, both small and multi-frame, and signals backpressure", () => {
+  it("sendWith() encodes both small and multi-frame messages in place, and returns false on backpressure", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -70,7 +70,7 @@ describe("a streaming call", () => {
     );
   });
 
-  it("carries messages both ways until the half close", () => {
+  it("a stream carries messages in both directions, and stays open until the client half-closes it", () => {
     const { link } = serving();
     const heard = open(link, "/t.T/Echo");
     for (const word of ["a", "", "ccc"]) heard.stream.send(bytes(word));
@@ -82,7 +82,7 @@ describe("a streaming call", () => {
     assert.equal(endOf(heard), 0);
   });
 
-  it("still delivers the server's messages after the client's half-close", () => {
+  it("a stream still delivers the server's messages after the client's half-close", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     heard.stream.halfClose();
@@ -96,7 +96,7 @@ describe("a streaming call", () => {
     assert.equal(endOf(heard), 0);
   });
 
-  it("delivers the server's error status, whether or not a message preceded it", () => {
+  it("the client receives the server's error status, whether or not a message preceded it", () => {
     const { link, calls } = serving();
     const late = open(link, "/t.T/Open");
     const early = open(link, "/t.T/Open");
@@ -109,7 +109,7 @@ describe("a streaming call", () => {
     assert.deepEqual([early.end?.code, early.end?.message], [11, "compacted"]);
   });
 
-  it("buffers messages until the handler has set its reader", () => {
+  it("incoming messages and the half-close are buffered until the handler registers its callbacks", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     heard.stream.send(bytes("early"));
@@ -121,7 +121,7 @@ describe("a streaming call", () => {
     assert.deepEqual(got, ["early", "half close"]);
   });
 
-  it("applies backpressure at the high-water mark and resumes the sender when the buffer drains", () => {
+  it("send() returns false at the high-water mark, and onWritable fires once when the buffer drains", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -141,7 +141,7 @@ describe("a streaming call", () => {
     assert.deepEqual([writableCount, heard.sizeBytes], [1, sent]);
   });
 
-  it("does not let a paused reader stall other calls", () => {
+  it("a stream whose handler has paused reading does not stall other calls on the connection", () => {
     const { link, calls } = serving();
     const slow = open(link, "/t.T/Open");
     link.settle();
@@ -158,7 +158,7 @@ describe("a streaming call", () => {
     assert.equal(answered, 100);
   });
 
-  it("delivers everything after a reader resumes", () => {
+  it("a handler receives no messages after pauseReading(), and all of them after resumeReading()", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -177,7 +177,7 @@ describe("a streaming call", () => {
     assert.equal(received, total * 10_000);
   });
 
-  it("notifies the handler when the client cancels", () => {
+  it("the handler is notified once when the client cancels the stream", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -191,7 +191,7 @@ describe("a streaming call", () => {
 });
 
 describe("sending on a streaming call", () => {
-  it("delivers large messages on two streams through small flow-control windows", () => {
+  it("large messages on two streams are delivered through small flow-control windows", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 70_000 } } });
     const one = open(link, "/t.T/Open");
     const two = open(link, "/t.T/Open");
@@ -204,7 +204,7 @@ describe("sending on a streaming call", () => {
     assert.deepEqual([one.sizeBytes, two.sizeBytes, one.end?.code, two.end?.code], [1_000_000, 1_000_000, 0, 0]);
   });
 
-  it("accepts several length-prefixed messages at once", () => {
+  it("sendFramed() sends several length-prefixed messages at once, and returns false on backpressure", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -223,7 +223,7 @@ describe("sending on a streaming call", () => {
     assert.equal(heard.sizeBytes, 3 + rounds * 100_000);
   });
 
-  it("sends a message in pieces, and signals backpressure as soon as a piece is queued", () => {
+  it("sendPiece() sends one message in pieces, and returns false as soon as a piece has to be queued", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 100_000 } } });
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -243,7 +243,7 @@ describe("sending on a streaming call", () => {
     assert.deepEqual([heard.sizeBytes, heard.messages, endOf(heard)], [1_000_004, ["next"], 0]);
   });
 
-  it("resets a stream that ends inside a message", () => {
+  it("end() in the middle of a message resets the stream, and the client receives INTERNAL", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -255,7 +255,7 @@ describe("sending on a streaming call", () => {
     assert.deepEqual([heard.sizeBytes, endOf(heard), call.cancelled, call.sendPiece(bytes("x"))], [0, 13, true, false]);
   });
 
-  it("delays small messages while the reader has a backlog, until it drains or a timeout passes", () => {
+  it("after limitUnread(), small messages get backpressure while the client has a backlog, until it reads or a timeout passes", () => {
     const { link, calls } = serving({ client: { limits: { streamWindowSize: 100_000 } } });
     const heard = open(link, "/t.T/Open");
     link.settle();
@@ -291,7 +291,7 @@ describe("sending on a streaming call", () => {
     assert.equal(call.sendFramed(large, 1), true, "a large message needs no company");
   });
 
-  it("cancels the call after limitStalls() if the client stops reading, but not if the call is only idle", () => {
+  it("after limitStalls(), a call is cancelled if the client stops reading, but not if the call is only idle", () => {
     const { link, calls } = serving({ server: { limits: { writeStallMs: Number.POSITIVE_INFINITY } } });
     const heard = open(link, "/t.T/Open");
     link.settle();

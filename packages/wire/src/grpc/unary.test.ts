@@ -6,7 +6,7 @@ import { type GrpcServer, Metadata, type UnaryCall, type UnaryResult } from "./i
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** Starts a call and gives access to its result, which comes at most once. */
+/** Starts a unary call, and returns an object whose `result` is set when the call ends. Asserts that it ends only once. */
 function ask(
   link: Link,
   path: string,
@@ -26,7 +26,7 @@ function told({ result }: { result: UnaryResult | undefined }): string {
   return result.ok ? `ok ${new TextDecoder().decode(result.message)}` : `${result.code} ${result.message}`;
 }
 
-/** A server that leaves the response to its one call to the test. */
+/** Returns a link to a server that collects `/t.T/Wait` calls in `calls`, so that the test can respond to them. */
 function waiting(options: ConstructorParameters<typeof Link>[0] = {}): { link: Link; calls: UnaryCall[] } {
   const calls: UnaryCall[] = [];
   const link = new Link(options, (server) => server.unary("/t.T/Wait", (call) => calls.push(call)));
@@ -41,7 +41,7 @@ function echo(server: GrpcServer): void {
 }
 
 describe("a unary call", () => {
-  it("carries the request and the reply, however the bytes are split", () => {
+  it("the request and the reply of a unary call arrive intact, however the transport splits the bytes", () => {
     const cuts = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 5 });
     const sizes = fc.array(fc.integer({ min: 0, max: 40_000 }), { minLength: 1, maxLength: 8 });
     fc.assert(
@@ -70,7 +70,7 @@ describe("a unary call", () => {
     );
   });
 
-  it("keeps a reply that waits for the client's window separate from later replies", () => {
+  it("a reply that waits for the client's flow-control window is not overwritten by later replies", () => {
     const sizes = [300_000, 200_000, 2_000_000, 100_000];
     const client = { limits: { streamWindowSize: 65_535, connectionWindowSize: 65_535 } };
     const link = new Link({ client }, (server) => {
@@ -88,7 +88,7 @@ describe("a unary call", () => {
     }
   });
 
-  it("uses one write for the replies to all requests that arrive in one chunk", () => {
+  it("the server uses one write for the replies to all requests that arrive in one chunk", () => {
     const link = new Link({}, echo);
     const asked = Array.from({ length: 100 }, (_, n) => ask(link, "/t.T/Echo", bytes(`m${n}`)));
     const before = link.serverEnd.writeCount;
@@ -100,7 +100,7 @@ describe("a unary call", () => {
     );
   });
 
-  it("uses one write for asynchronous replies that complete together", () => {
+  it("the server uses one write for asynchronous replies that complete together", () => {
     const { link, calls } = waiting();
     const asked = [1, 2, 3].map(() => ask(link, "/t.T/Wait"));
     link.settle();
@@ -111,7 +111,7 @@ describe("a unary call", () => {
     assert.deepEqual(asked.map(told), ["ok late", "ok late", "ok late"]);
   });
 
-  it("fails with code, text and trailers", () => {
+  it("fail() delivers the status code, message and trailers to the client", () => {
     const link = new Link({}, (server) => {
       server.unary("/t.T/Fail", (call) => {
         const metadata = Metadata.of([
@@ -128,7 +128,7 @@ describe("a unary call", () => {
     assert.deepEqual(asked.result?.trailers.getBytes("raw-bin"), new Uint8Array([0, 255]));
   });
 
-  it("exposes its metadata, peer and deadline to the handler", () => {
+  it("a unary call exposes its metadata, peer and deadline to the handler", () => {
     const { link, calls } = waiting();
     const metadata = Metadata.of([
       ["token", "abc"],
@@ -144,7 +144,7 @@ describe("a unary call", () => {
     assert.equal(call?.peer.address, "127.0.0.1:2");
   });
 
-  it("has no deadline unless the caller sets one", () => {
+  it("a unary call has no deadline unless the caller sets one", () => {
     const { link, calls } = waiting();
     ask(link, "/t.T/Wait");
     link.settle();
@@ -153,7 +153,7 @@ describe("a unary call", () => {
 });
 
 describe("a unary call that does not succeed", () => {
-  it("fails with DEADLINE_EXCEEDED on the client at its deadline, and is cancelled on the server", () => {
+  it("at its deadline, a call fails with DEADLINE_EXCEEDED on the client and is cancelled on the server", () => {
     const { link, calls } = waiting();
     let cancels = 0;
     const asked = ask(link, "/t.T/Wait", bytes(""), { timeoutMs: 200 });
@@ -166,7 +166,7 @@ describe("a unary call that does not succeed", () => {
     assert.deepEqual([calls[0]!.cancelled, cancels], [true, 1]);
   });
 
-  it("notifies the handler when the caller cancels, and ignores its response", () => {
+  it("when the client cancels a call, the handler is notified and its later response is discarded", () => {
     const { link, calls } = waiting();
     let cancels = 0;
     const asked = ask(link, "/t.T/Wait");
@@ -183,7 +183,7 @@ describe("a unary call that does not succeed", () => {
     assert.equal(link.serverEnd.writeCount, before);
   });
 
-  it("notifies both ends when the connection is lost", () => {
+  it("when the connection is lost, the server's call is cancelled and the client's calls fail with UNAVAILABLE", () => {
     const { link, calls } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();
@@ -197,14 +197,14 @@ describe("a unary call that does not succeed", () => {
     assert.match(told(after), /^14 /);
   });
 
-  it("is refused for an unknown method or service", () => {
+  it("a call to an unknown method or service fails with UNIMPLEMENTED", () => {
     const link = new Link({}, echo);
     const asked = [ask(link, "/t.T/Nope"), ask(link, "/t.U/Echo"), ask(link, "/t.T/Echo", bytes("x"))];
     link.settle();
     assert.deepEqual(asked.map(told), ["12 unknown method Nope for service t.T", "12 unknown service t.U", "ok x"]);
   });
 
-  it("is refused with a message over the limit", () => {
+  it("a request larger than messageSizeMax fails with RESOURCE_EXHAUSTED", () => {
     const link = new Link({ server: { limits: { messageSizeMax: 100 } } }, echo);
     const asked = [ask(link, "/t.T/Echo", new Uint8Array(101)), ask(link, "/t.T/Echo", new Uint8Array(100))];
     link.settle();
@@ -212,7 +212,7 @@ describe("a unary call that does not succeed", () => {
     assert.equal(asked[1]!.result?.ok, true);
   });
 
-  it("is queued in the client while the server's stream limit is reached, and times out there", () => {
+  it("the client queues calls while the server's stream limit is reached, and a queued call can still time out", () => {
     const { link, calls } = waiting({ server: { limits: { streamCountMax: 2 } } });
     const asked = [1, 2, 3, 4].map(() => ask(link, "/t.T/Wait", bytes(""), { timeoutMs: 1000 }));
     link.settle();
@@ -227,7 +227,7 @@ describe("a unary call that does not succeed", () => {
 });
 
 describe("a graceful drain", () => {
-  it("lets in-flight calls finish and accepts no new ones", async () => {
+  it("drain() lets in-flight calls finish and accepts no new ones", async () => {
     const { link, calls } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();
@@ -244,7 +244,7 @@ describe("a graceful drain", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("ends at its timeout, and fails unfinished calls with UNAVAILABLE", async () => {
+  it("drain() ends at its timeout, and fails unfinished calls with UNAVAILABLE", async () => {
     const { link } = waiting();
     const asked = ask(link, "/t.T/Wait");
     link.settle();

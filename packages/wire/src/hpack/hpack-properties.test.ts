@@ -16,7 +16,7 @@ const step = fc.oneof(
 );
 
 describe("HPACK", () => {
-  it("round-trips after any earlier blocks and table size changes", () => {
+  it("a header block round-trips through HPACK after any sequence of earlier blocks and table size changes", () => {
     fc.assert(
       fc.property(fc.boolean(), fc.array(step, { maxLength: 30 }), (usesHuffman, steps) => {
         const encoder = new HpackEncoder({ usesHuffman });
@@ -40,7 +40,7 @@ describe("HPACK", () => {
     );
   });
 
-  it("decodes a repeated block to the same object until the table changes", () => {
+  it("the decoder returns the same cached object for a repeated block until the dynamic table changes", () => {
     const encoder = new HpackEncoder({ usesHuffman: false });
     const decoder = new HpackDecoder({ tableSizeMax: 4096, listSizeMax: 65536 });
     const block = (value: string, repeats: boolean) => {
@@ -62,7 +62,7 @@ describe("HPACK", () => {
     );
   });
 
-  it("never throws on random octets", () => {
+  it("the decoder never throws on random bytes, and never returns a header list larger than listSizeMax", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 80 }), { maxLength: 10 }), (blocks) => {
         const decoder = new HpackDecoder({ tableSizeMax: 4096, listSizeMax: 1000 });
@@ -79,7 +79,7 @@ describe("HPACK", () => {
 });
 
 describe("the dynamic table", () => {
-  it("behaves like a plain list with eviction", () => {
+  it("DynamicTable behaves like a list that evicts its oldest fields to stay within its capacity", () => {
     const action = fc.oneof(
       fc.record({ insert: fc.integer({ min: 0, max: 200 }) }),
       fc.record({ resize: fc.integer({ min: 0, max: 2000 }) }),
@@ -116,7 +116,7 @@ describe("the dynamic table", () => {
 });
 
 describe("the Huffman code", () => {
-  it("decodes what it encoded", () => {
+  it("any bytes round-trip through encodeHuffman() and decodeHuffman()", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         const text = String.fromCharCode(...bytes);
@@ -130,12 +130,12 @@ describe("the Huffman code", () => {
   });
 
   const bad = [
-    ["padding that is not ones", [0x00]],
+    ["padding with zero bits", [0x00]],
     ["a whole octet of padding", [0x1f, 0xff]],
     ["the end-of-string symbol", [0xff, 0xff, 0xff, 0xff]],
   ] as const;
   for (const [what, code] of bad) {
-    it(`refuses ${what}`, () => {
+    it(`decodeHuffman() rejects ${what}`, () => {
       const bytes = new Uint8Array(code);
       assert.equal(decodeHuffman({ bytes, start: 0, end: bytes.length }, new Uint8Array(20)), -1);
     });

@@ -105,7 +105,7 @@ const hexOf = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 
 describe("the examples of RFC 7541 appendix C", () => {
   for (const { name, tableSize, usesHuffman, lists, blocks } of examples) {
-    it(`decodes ${name}`, () => {
+    it(`HpackDecoder decodes RFC 7541 example ${name}`, () => {
       const decoder = new HpackDecoder({ tableSizeMax: tableSize, listSizeMax: 65536 });
       const decoded = blocks.map((hex) =>
         decoder.decode(bytesOf(hex), 0, hex.length / 2)?.fields.map((f) => [f.name, f.value]),
@@ -113,7 +113,7 @@ describe("the examples of RFC 7541 appendix C", () => {
       assert.deepEqual(decoded, lists);
     });
 
-    it(`encodes ${name}`, () => {
+    it(`HpackEncoder reproduces RFC 7541 example ${name}`, () => {
       const encoder = new HpackEncoder({ usesHuffman });
       encoder.limitTable(tableSize);
       // The examples assume an agreed table size, so discard the size update.
@@ -129,7 +129,7 @@ describe("the examples of RFC 7541 appendix C", () => {
   }
 
   for (const [name, hex, field, value] of singles) {
-    it(`decodes ${name}`, () => {
+    it(`HpackDecoder decodes RFC 7541 example ${name}`, () => {
       const decoder = new HpackDecoder({ tableSizeMax: 4096, listSizeMax: 65536 });
       const block = decoder.decode(bytesOf(hex), 0, hex.length / 2);
       assert.deepEqual(

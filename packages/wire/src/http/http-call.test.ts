@@ -25,7 +25,7 @@ const textOf = (exchange: HttpExchange | undefined) =>
   exchange?.body === "too large" ? exchange.body : new TextDecoder().decode(exchange?.body);
 
 describe("a non-gRPC request", () => {
-  it("is served with its headers, alongside the gRPC calls of the connection", () => {
+  it("a non-gRPC request reaches the handler with its headers, and can share a connection with gRPC calls", () => {
     const link = start();
     link.peer.headers(1, [...page, ["cookie", "a=1"], ["cookie", "b=2"], ["x", " 1 "], ["x", "2"]], true);
     link.peer.headers(3);
@@ -45,7 +45,7 @@ describe("a non-gRPC request", () => {
     assert.deepEqual([last?.type, last?.flags], [FrameType.data, 1]);
   });
 
-  it("is served only after the last DATA frame, with its body reassembled", () => {
+  it("a request reaches the handler only after the last DATA frame, with its body reassembled", () => {
     const link = start();
     link.peer.headers(1, [...post, ["content-length", "6"]]);
     for (const part of ["ab", "cd", "ef"]) link.peer.frame(FrameType.data, 0, 1, new TextEncoder().encode(part));
@@ -56,7 +56,7 @@ describe("a non-gRPC request", () => {
     assert.equal(textOf(link.asked[0]), "abcdef");
   });
 
-  it("is not served when its body is not as long as announced", () => {
+  it("a request whose body size differs from its content-length is reset with PROTOCOL_ERROR", () => {
     const link = start();
     link.peer.headers(1, [...post, ["content-length", "2"]]);
     link.peer.frame(FrameType.data, 1, 1, new Uint8Array(3));
@@ -68,7 +68,7 @@ describe("a non-gRPC request", () => {
     ["announced", "101"],
     ["sent", undefined],
   ] as const)
-    it(`is reported as too large once an oversized body is ${name}, and can get a response before the body ends`, () => {
+    it(`once an oversized body is ${name}, the handler sees "too large" and can respond before the body ends`, () => {
       const link = start();
       link.peer.headers(1, length === undefined ? post : [...post, ["content-length", length]]);
       if (length === undefined) link.peer.frame(FrameType.data, 0, 1, new Uint8Array(101));
@@ -82,7 +82,7 @@ describe("a non-gRPC request", () => {
       assert.deepEqual([link.asked.length, link.peer.goAway], [1, undefined]);
     });
 
-  it("gets 100 Continue when it waits for that before sending its body", () => {
+  it("a request with expect: 100-continue gets a 100 Continue response", () => {
     const link = start();
     link.peer.headers(1, [...post, ["expect", "100-continue"]]);
     link.settle();
@@ -93,14 +93,14 @@ describe("a non-gRPC request", () => {
   });
 
   for (const path of ["health", "/a b", "/a\n"])
-    it(`is malformed with the path ${JSON.stringify(path)}`, () => {
+    it(`a request with the path ${JSON.stringify(path)} is reset with PROTOCOL_ERROR`, () => {
       const link = start();
       link.peer.headers(1, [...page.filter(([name]) => name !== ":path"), [":path", path]], true);
       link.settle();
       assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.protocolError]]);
     });
 
-  it("exempts its client from the ping limit", () => {
+  it("a client that has sent a non-gRPC request is exempt from the ping rate limit", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();
@@ -112,7 +112,7 @@ describe("a non-gRPC request", () => {
     assert.equal(link.peer.goAway, undefined);
   });
 
-  it("is reset with REFUSED_STREAM when the handler calls refuse()", () => {
+  it("a request is reset with REFUSED_STREAM when the handler calls refuse()", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();
@@ -121,14 +121,14 @@ describe("a non-gRPC request", () => {
     assert.deepEqual(link.peer.resets(1), [ErrorCode.refusedStream]);
   });
 
-  it("whose body does not come in time is dropped", () => {
+  it("a request whose body does not arrive within requestDeadlineMs is reset with CANCEL", () => {
     const link = start({ requestDeadlineMs: 1000 });
     link.peer.headers(1, post);
     link.advance(2000);
     assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.cancel]]);
   });
 
-  it("is reset with ENHANCE_YOUR_CALM when the connection's unfinished bodies exceed assemblySizeMax", () => {
+  it("a request is reset with ENHANCE_YOUR_CALM when the connection's unfinished bodies exceed assemblySizeMax", () => {
     const limits = { assemblySizeMax: 100_000, connectionWindowSize: 65_535, connectionWindowSizeMax: 65_535 };
     const link = RawLink.greeted(limits, [], { bodySizeMax: 50_000, serve: () => {} });
     for (let id = 1; id < 40; id += 2) {
@@ -144,7 +144,7 @@ describe("the response to a non-gRPC request", () => {
   /** Sets SETTINGS_INITIAL_WINDOW_SIZE, the initial window of a stream, to 10 bytes. */
   const smallWindow = [[4, 10]] as const;
 
-  it("comes in pieces, as the client's window allows", () => {
+  it("a response body is sent only as far as the client's flow-control window allows, and write() signals backpressure", () => {
     const link = start({ sendHighWaterSize: 20 }, smallWindow);
     link.peer.headers(1, page, true);
     link.settle();
@@ -163,7 +163,7 @@ describe("the response to a non-gRPC request", () => {
     assert.equal(link.peer.frames.at(-1)?.flags, 1);
   });
 
-  it("is aborted, and its producer notified, when the client reads nothing for too long", () => {
+  it("a response is reset, and its handler is notified, when the client reads nothing for sendStallMs", () => {
     const link = start({ sendStallMs: 1000 }, smallWindow);
     link.peer.headers(1, page, true);
     link.settle();
@@ -178,7 +178,7 @@ describe("the response to a non-gRPC request", () => {
     assert.deepEqual([link.peer.resets(1), isTold, exchange!.cancelled], [[ErrorCode.cancel], true, true]);
   });
 
-  it("has no timeout while no data is queued, and a reset by the client is reported", () => {
+  it("an open response does not time out while no data is queued, and is cancelled when the client resets the stream", () => {
     const link = start({ sendStallMs: 1000, requestDeadlineMs: 1000 });
     link.peer.headers(1, page, true);
     link.settle();

@@ -24,7 +24,7 @@ function assertCalmed(link: RawLink, debug: string): void {
 
 const idle = "too many frames without work";
 
-describe("a flood of frames ends the connection:", () => {
+describe("frame floods", () => {
   const budget: Partial<WireLimits> = { idleFrameBurst: 1000, idleFramesPerSecond: 10 };
   const floods: [string, string, (link: RawLink, count: number) => void][] = [
     ["SETTINGS", idle, (link) => link.peer.settings([[4, 65535]])],
@@ -84,14 +84,14 @@ describe("a flood of frames ends the connection:", () => {
     ["GOAWAY", idle, (link) => link.peer.frame(FrameType.goAway, 0, 0, new Uint8Array(8))],
   ];
   for (const [name, debug, attack] of floods) {
-    it(name, () => {
+    it(`a flood of ${name} closes the connection with ENHANCE_YOUR_CALM`, () => {
       const link = RawLink.greeted({ ...budget, streamCountMax: 10 });
       assert.ok(until(link, 2000, (count) => attack(link, count)) <= 2000);
       assertCalmed(link, debug);
     });
   }
 
-  it("rapid reset (CVE-2023-44487)", () => {
+  it("a rapid reset attack (CVE-2023-44487) closes the connection with ENHANCE_YOUR_CALM", () => {
     const link = RawLink.greeted({ resetBurst: 100, resetsPerSecond: 1 });
     const count = until(link, 1000, (n) => {
       link.peer.headers(2 * n - 1, to("/t.T/Wait"));
@@ -102,7 +102,7 @@ describe("a flood of frames ends the connection:", () => {
     assert.ok(link.waiting.every((call) => call.cancelled));
   });
 
-  it("made-you-reset (CVE-2025-8671)", () => {
+  it("a MadeYouReset attack (CVE-2025-8671) closes the connection with ENHANCE_YOUR_CALM", () => {
     const link = RawLink.greeted({ resetBurst: 100, resetsPerSecond: 1 });
     const count = until(link, 1000, (n) => {
       link.peer.headers(2 * n - 1, to("/t.T/Wait"));
@@ -112,15 +112,15 @@ describe("a flood of frames ends the connection:", () => {
     assertCalmed(link, "too many streams were reset");
   });
 
-  it("malformed requests", () => {
+  it("a flood of malformed requests closes the connection", () => {
     const link = RawLink.greeted({ resetBurst: 100, resetsPerSecond: 1 });
     const count = until(link, 1000, (n) => link.peer.headers(2 * n - 1, [["a", "b"]]));
     assert.ok(count <= 150, `${count} requests were refused`);
   });
 });
 
-describe("legitimate traffic is not mistaken for a flood:", () => {
-  it("many calls with the window updates and cancellations of an ordinary client", () => {
+describe("legitimate traffic that resembles a flood", () => {
+  it("a client that makes 5,000 calls with ordinary window updates and cancellations stays connected", () => {
     const link = RawLink.greeted({ idleFrameBurst: 100, idleFramesPerSecond: 1, resetBurst: 100, resetsPerSecond: 33 });
     for (let count = 1; count <= 5000; count++) {
       const id = 2 * count - 1;
@@ -134,7 +134,7 @@ describe("legitimate traffic is not mistaken for a flood:", () => {
     assert.deepEqual([link.peer.goAway], [undefined]);
   });
 
-  it("any number of watches that get a response and are cancelled", () => {
+  it("cancelling a stream that has already received a response does not count toward the reset limit", () => {
     const link = RawLink.greeted({ resetBurst: 10, resetsPerSecond: 0 });
     for (let id = 1; id < 2000; id += 2) {
       link.peer.headers(id, to("/t.T/Open"));
@@ -148,7 +148,7 @@ describe("legitimate traffic is not mistaken for a flood:", () => {
     assert.deepEqual([link.peer.goAway, link.server.connectionCount], [undefined, 1]);
   });
 
-  it("a thousand watches a second that are cancelled before their first request, and 8,000 calls cancelled at once", () => {
+  it("the default limits let a client cancel 1,000 unused streams per second, and then 8,000 calls at once", () => {
     const link = RawLink.greeted();
     let id = 1;
     for (let second = 0; second < 20; second++) {
@@ -170,7 +170,7 @@ describe("legitimate traffic is not mistaken for a flood:", () => {
     assert.ok(link.waiting.every((call) => call.cancelled));
   });
 
-  it("a ping every five seconds while a call is open", () => {
+  it("a client that pings every five seconds while a call is open stays connected, and every ping is acknowledged", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, to("/t.T/Wait"));
     for (let count = 0; count < 20; count++) {
@@ -182,7 +182,7 @@ describe("legitimate traffic is not mistaken for a flood:", () => {
     assert.equal(link.peer.frames.filter(({ type, flags }) => type === FrameType.ping && flags === 1).length, 20);
   });
 
-  it("pings that follow data from the server", () => {
+  it("a client that pings after every response from the server stays connected", () => {
     const link = RawLink.greeted();
     for (let count = 0; count < 50; count++) {
       link.peer.headers(2 * count + 1);
@@ -195,8 +195,8 @@ describe("legitimate traffic is not mistaken for a flood:", () => {
   });
 });
 
-describe("a peer that measures the bandwidth keeps its connection", () => {
-  it("with a ping and a window update for each of many calls", () => {
+describe("bandwidth estimation by the peer", () => {
+  it("a peer that sends a ping and a window update after each of 500 calls stays connected", () => {
     const link = RawLink.greeted({ idleFrameBurst: 100, idleFramesPerSecond: 0 });
     for (let count = 0; count < 500; count++) {
       link.peer.headers(2 * count + 1);
@@ -210,8 +210,8 @@ describe("a peer that measures the bandwidth keeps its connection", () => {
   });
 });
 
-describe("memory stays bounded against", () => {
-  it("an HPACK bomb: one large entry, referenced repeatedly", () => {
+describe("memory limits", () => {
+  it("an HPACK bomb, which references one large table entry repeatedly, resets only its own stream", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, [...requestFields, ["bomb", "x".repeat(3900)]]);
     link.peer.message(1, none);
@@ -224,14 +224,14 @@ describe("memory stays bounded against", () => {
     assert.equal(link.peer.dataSize(5), 5);
   });
 
-  it("a header table larger than we announced", () => {
+  it("a header table size above the announced maximum closes the connection with COMPRESSION_ERROR", () => {
     const link = RawLink.greeted();
     link.peer.frame(FrameType.headers, 5, 1, new Uint8Array([0x3f, 0xe2, 0x1f]));
     link.settle();
     assert.equal(link.peer.goAway?.code, ErrorCode.compressionError);
   });
 
-  it("a header table changed again and again within a block", () => {
+  it("a header table size update after the first field of a block closes the connection with COMPRESSION_ERROR", () => {
     const link = RawLink.greeted();
     link.peer.frame(
       FrameType.headers,
@@ -243,7 +243,7 @@ describe("memory stays bounded against", () => {
     assert.equal(link.peer.goAway?.code, ErrorCode.compressionError);
   });
 
-  it("unfinished messages of a peer that ignores the lowered window", () => {
+  it("if a peer ignores flow control and sends too many unfinished messages, its calls fail with RESOURCE_EXHAUSTED", () => {
     const link = RawLink.greeted({ assemblySizeMax: 1024 * 1024, connectionWindowSizeMax: 1024 * 1024 });
     for (let stream = 0; stream < 250; stream++) {
       link.peer.headers(2 * stream + 1);
@@ -255,7 +255,7 @@ describe("memory stays bounded against", () => {
     assert.deepEqual([link.peer.goAway], [undefined]);
   });
 
-  it("empty messages to a handler that has paused", () => {
+  it("a flood of empty messages to a handler that is not reading fails the call with RESOURCE_EXHAUSTED", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, to("/t.T/Open"));
     for (let count = 0; count < 6; count++) link.peer.frame(FrameType.data, 0, 1, new Uint8Array(16_380));
@@ -263,7 +263,7 @@ describe("memory stays bounded against", () => {
     assert.equal(link.peer.sections().at(-1)?.fields["grpc-status"], "8");
   });
 
-  it("a peer that never reads: its requests are no longer read, then the connection is closed", () => {
+  it("the server stops reading from a peer that never reads, and closes the connection after writeStallMs", () => {
     const link = RawLink.greeted({ writeStallMs: 5000, connectionWindowSize: 8 * 1024 * 1024 }, [[4, 2 ** 30]]);
     link.peer.number(FrameType.windowUpdate, 0, 2 ** 30);
     link.settle();
@@ -280,7 +280,7 @@ describe("memory stays bounded against", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("a stream producer that ignores the high-water mark", () => {
+  it("a stream is cancelled if its handler ignores backpressure and queues more than sendQueueSizeMax", () => {
     const link = RawLink.greeted({ sendQueueSizeMax: 100_000 }, [[4, 0]]);
     link.peer.headers(1, to("/t.T/Open"));
     link.settle();
@@ -289,8 +289,8 @@ describe("memory stays bounded against", () => {
   });
 });
 
-describe("time is bounded for", () => {
-  it("a connection that sends nothing", () => {
+describe("timeouts", () => {
+  it("a connection that sends nothing is closed after 10 s", () => {
     const link = new RawLink();
     link.advance(9_900);
     assert.equal(link.server.connectionCount, 1);
@@ -298,7 +298,7 @@ describe("time is bounded for", () => {
     assertCalmed(link, "handshake took too long");
   });
 
-  it("a preface that arrives very slowly", () => {
+  it("a connection is closed if its preface arrives at one byte per second", () => {
     const link = new RawLink();
     for (const char of "PRI * HTTP/2") {
       link.peer.bytes(new TextEncoder().encode(char));
@@ -307,7 +307,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("a field section that never ends", () => {
+  it("a connection is closed if a header block is still incomplete after 10 s", () => {
     const link = RawLink.greeted();
     link.peer.frame(FrameType.headers, 0, 1, link.peer.block(requestFields));
     link.advance(5_000);
@@ -316,7 +316,7 @@ describe("time is bounded for", () => {
     assertCalmed(link, "headers took too long");
   });
 
-  it("a frame that never ends, however slowly it arrives", () => {
+  it("a connection is closed if a frame is still incomplete after 30 s, even if bytes keep arriving", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.peer.bytes(new Uint8Array([0, 0x40, 0, 0, 0, 0, 0, 0, 1]));
@@ -327,14 +327,14 @@ describe("time is bounded for", () => {
     assertCalmed(link, "frame took too long");
   });
 
-  it("a unary call whose message never comes", () => {
+  it("a unary call whose request message never arrives is reset after 120 s", () => {
     const link = RawLink.greeted();
     link.peer.headers(1);
     link.advance(120_100);
     assert.deepEqual(link.peer.resets(1), [ErrorCode.cancel]);
   });
 
-  it("a reply that gets no window from the peer, while other calls continue", () => {
+  it("a reply that is blocked by flow control resumes if the window opens, and is reset if it stays closed for 60 s", () => {
     const link = RawLink.greeted({}, [[4, 3]]);
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(100));
@@ -350,7 +350,7 @@ describe("time is bounded for", () => {
     assert.deepEqual(link.peer.resets(3), [ErrorCode.cancel]);
   });
 
-  it("a reply whose window opens very slowly", () => {
+  it("a reply is reset if the peer opens its flow-control window by only one byte per second", () => {
     const link = RawLink.greeted({}, [[4, 1]]);
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(1000));
@@ -362,7 +362,7 @@ describe("time is bounded for", () => {
     assert.ok(link.peer.dataSize(1) < 100);
   });
 
-  it("a dead peer: it is pinged after two hours and dropped 20 s later", () => {
+  it("a silent peer is pinged after two hours, and is disconnected 20 s later", () => {
     const link = RawLink.greeted();
     link.advance(7_200_100);
     assert.equal(link.peer.frames.filter(({ type, flags }) => type === FrameType.ping && flags === 0).length, 1);
@@ -371,7 +371,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("a dead peer only: one that acknowledges the keepalive ping stays connected", () => {
+  it("a peer that acknowledges keepalive pings stays connected", () => {
     const link = RawLink.greeted();
     for (let count = 0; count < 3; count++) {
       link.advance(7_200_100);
@@ -382,7 +382,7 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 1);
   });
 
-  it("an idle connection, if an idle timeout is configured", () => {
+  it("a connection is closed with GOAWAY once it has had no open call for idleTimeoutMs", () => {
     const link = RawLink.greeted({ idleTimeoutMs: 60_000 });
     link.peer.headers(1, to("/t.T/Wait"));
     link.peer.message(1, none);
@@ -396,14 +396,14 @@ describe("time is bounded for", () => {
     assert.equal(link.server.connectionCount, 0);
   });
 
-  it("stalled connections only: a quiet connection with an open stream is still open after an hour", () => {
+  it("a quiet connection with an open stream is still open after an hour", () => {
     const link = RawLink.greeted();
     link.peer.headers(1, to("/t.T/Open"));
     link.advance(3_600_000);
     assert.deepEqual([link.server.connectionCount, link.open[0]!.cancelled], [1, false]);
   });
 
-  it("a connection we ended: its transport is dropped after a second", () => {
+  it("the transport is destroyed one second after the server closes the connection for a protocol error", () => {
     const link = RawLink.greeted();
     link.peer.frame(FrameType.ping, 0, 1, none);
     link.settle();
@@ -412,7 +412,7 @@ describe("time is bounded for", () => {
     assert.deepEqual([link.serverEnd.isDestroyed, link.clock.timerCount], [true, 0]);
   });
 
-  it("a peer that half-closes and then never reads, which would hold the transport forever", () => {
+  it("the transport of a peer that half-closes and then never reads is destroyed after writeStallMs", () => {
     const link = RawLink.greeted({ writeStallMs: 5_000 });
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(10_000));

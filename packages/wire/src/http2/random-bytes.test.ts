@@ -48,7 +48,7 @@ function play(link: RawLink, steps: readonly Step[]): void {
 }
 
 describe("a server that gets random bytes", () => {
-  it("neither throws nor hangs, and either keeps serving or sends GOAWAY and releases everything", () => {
+  it("random frames never make the server throw, and if it closes the connection it sends GOAWAY and leaves no timers", () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const link = RawLink.greeted();
@@ -68,7 +68,7 @@ describe("a server that gets random bytes", () => {
     );
   });
 
-  it("closes the connection if they come before the preface", () => {
+  it("the server closes a connection that starts with random bytes instead of the preface", () => {
     fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), (bytes) => {
         fc.pre(bytes[0] !== 0x50);
@@ -82,7 +82,7 @@ describe("a server that gets random bytes", () => {
 });
 
 describe("a client that gets random frames", () => {
-  it("neither throws nor hangs, and ends every call exactly once", () => {
+  it("a client that receives random frames neither throws nor hangs, and ends every call exactly once", () => {
     fc.assert(
       fc.property(fc.array(frame, { maxLength: 30 }), (frames) => {
         const clock = new ManualClock();

@@ -8,7 +8,7 @@ const zeros = (size: number) => new Uint8Array(size);
 const { headers, data, priority, rstStream, settings, pushPromise, ping, goAway, windowUpdate, continuation } =
   FrameType;
 
-/** Violations that end the connection: what the peer does, and the code of the GOAWAY. */
+/** Protocol violations that close the connection: a name, the expected GOAWAY code, and a function that sends the frames. */
 const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
   ["DATA on stream 0", ErrorCode.protocolError, (peer) => peer.frame(data, 0, 0, zeros(1))],
   ["DATA on an idle stream", ErrorCode.protocolError, (peer) => peer.frame(data, 0, 7, zeros(1))],
@@ -32,7 +32,7 @@ const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "HEADERS on a stream below the last",
+    "HEADERS with a decreasing stream ID",
     ErrorCode.streamClosed,
     (peer) => {
       peer.headers(5);
@@ -46,12 +46,12 @@ const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
     (peer) => peer.frame(headers, 0x24, 1, new Uint8Array([0, 0, 0, 1, 0])),
   ],
   [
-    "a header block that is no HPACK",
+    "a header block with invalid HPACK",
     ErrorCode.compressionError,
     (peer) => peer.frame(headers, 4, 1, new Uint8Array([0x80])),
   ],
   [
-    "a frame amid a field section",
+    "another frame inside a header block",
     ErrorCode.protocolError,
     (peer) => {
       peer.frame(headers, 0, 1, peer.block(requestFields));
@@ -66,7 +66,7 @@ const connectionErrors: [string, number, (peer: RawPeer) => void][] = [
       peer.frame(continuation, 4, 3, none);
     },
   ],
-  ["CONTINUATION of nothing", ErrorCode.protocolError, (peer) => peer.frame(continuation, 4, 1, none)],
+  ["CONTINUATION without HEADERS", ErrorCode.protocolError, (peer) => peer.frame(continuation, 4, 1, none)],
   ["PRIORITY on stream 0", ErrorCode.protocolError, (peer) => peer.frame(priority, 0, 0, zeros(5))],
   ["RST_STREAM on stream 0", ErrorCode.protocolError, (peer) => peer.number(rstStream, 0, 8)],
   ["RST_STREAM on an idle stream", ErrorCode.protocolError, (peer) => peer.number(rstStream, 1, 8)],
@@ -144,12 +144,12 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
   ["keep-alive", ErrorCode.protocolError, (peer) => peer.headers(1, withField("keep-alive", "1"))],
   ["te other than trailers", ErrorCode.protocolError, (peer) => peer.headers(1, withField("te", "gzip"))],
   [
-    "a content-length that is no number",
+    "a malformed content-length",
     ErrorCode.protocolError,
     (peer) => peer.headers(1, withField("content-length", "+5")),
   ],
   [
-    "less than the content-length",
+    "a body shorter than its content-length",
     ErrorCode.protocolError,
     (peer) => {
       peer.headers(1, withField("content-length", "9"));
@@ -157,7 +157,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "more than the content-length",
+    "a body longer than its content-length",
     ErrorCode.protocolError,
     (peer) => {
       peer.headers(1, withField("content-length", "5"));
@@ -165,7 +165,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "nothing in spite of a content-length",
+    "a content-length but no body",
     ErrorCode.protocolError,
     (peer) => {
       peer.headers(1, withField("content-length", "5"), true);
@@ -188,7 +188,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "an overflow of its window",
+    "an overflow of the stream window",
     ErrorCode.flowControlError,
     (peer) => {
       peer.headers(1);
@@ -196,7 +196,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "more data than its window",
+    "more data than the stream window allows",
     ErrorCode.flowControlError,
     (peer) => {
       peer.headers(1, [[":path", "/t.T/Open"], ...without(":path")]);
@@ -205,7 +205,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
     },
   ],
   [
-    "data after its end",
+    "DATA after END_STREAM",
     ErrorCode.streamClosed,
     (peer) => {
       peer.headers(1, [[":path", "/t.T/Wait"], ...without(":path")]);
@@ -223,9 +223,9 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
   ],
 ];
 
-describe("the connection ends with GOAWAY on", () => {
+describe("connection errors", () => {
   for (const [name, code, run] of connectionErrors) {
-    it(name, () => {
+    it(`the server closes the connection with GOAWAY on receiving ${name}`, () => {
       const link = RawLink.greeted();
       run(link.peer);
       link.settle();
@@ -234,14 +234,14 @@ describe("the connection ends with GOAWAY on", () => {
     });
   }
 
-  it("an invalid preface", () => {
+  it("an invalid preface closes the connection with PROTOCOL_ERROR", () => {
     const link = new RawLink();
     link.peer.bytes(new TextEncoder().encode("GET / HTTP/1.1\r\n\r\n"));
     link.settle();
     assert.equal(link.peer.goAway?.code, ErrorCode.protocolError);
   });
 
-  it("a first frame other than SETTINGS", () => {
+  it("a first frame other than SETTINGS closes the connection with PROTOCOL_ERROR", () => {
     const link = new RawLink();
     link.peer.bytes(new TextEncoder().encode("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"));
     link.peer.frame(ping, 0, 0, zeros(8));
@@ -250,9 +250,9 @@ describe("the connection ends with GOAWAY on", () => {
   });
 });
 
-describe("the stream alone ends with RST_STREAM on", () => {
+describe("stream errors", () => {
   for (const [name, code, run] of streamErrors) {
-    it(name, () => {
+    it(`the server resets only the stream of a request with ${name}`, () => {
       const link = RawLink.greeted();
       run(link.peer);
       link.settle();
@@ -265,7 +265,7 @@ describe("the stream alone ends with RST_STREAM on", () => {
   }
 });
 
-describe("the connection survives", () => {
+describe("unusual but valid input", () => {
   const harmless: [string, (peer: RawPeer) => void][] = [
     ["an unknown frame type", (peer) => peer.frame(0x42, 0xff, 77, zeros(100))],
     ["an unknown setting", (peer) => peer.settings([[0x99, 1]])],
@@ -304,7 +304,7 @@ describe("the connection survives", () => {
       },
     ],
     [
-      "a field section in pieces",
+      "a header block split over CONTINUATION frames",
       (peer) => {
         const block = peer.block(requestFields);
         peer.frame(headers, 0, 1, block.slice(0, 5));
@@ -315,7 +315,7 @@ describe("the connection survives", () => {
     ],
   ];
   for (const [name, run] of harmless) {
-    it(name, () => {
+    it(`the connection stays usable after ${name}`, () => {
       const link = RawLink.greeted();
       run(link.peer);
       link.peer.headers(101);
@@ -326,7 +326,7 @@ describe("the connection survives", () => {
   }
 });
 
-describe("A ping", () => {
+describe("ping acknowledgements", () => {
   const pongs = ({ peer }: RawLink) =>
     peer.frames.flatMap(({ type, payload }, at) => (type === ping ? [{ at, first: payload[0] }] : []));
   const call = (link: RawLink, id: number) => {
@@ -335,14 +335,14 @@ describe("A ping", () => {
     link.settle();
   };
 
-  it("is acknowledged at once when nothing was sent before it", () => {
+  it("a ping is acknowledged at once if the server has sent no response before it", () => {
     const link = RawLink.greeted();
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
     link.settle();
     assert.equal(pongs(link).length, 1);
   });
 
-  it("that follows a response is acknowledged with a later response, or alone after a short delay", () => {
+  it("a ping that follows a response is acknowledged together with a response 100 ms later, or by itself after 200 ms", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
@@ -361,7 +361,7 @@ describe("A ping", () => {
     );
   });
 
-  it("is acknowledged with the next output while a stream is open", () => {
+  it("while a stream is open, a ping is acknowledged together with the next response", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.headers(3);
@@ -372,7 +372,7 @@ describe("A ping", () => {
     assert.equal(pongs(link).length, 1);
   });
 
-  it("is acknowledged promptly during heavy output", () => {
+  it("a delayed ping acknowledgement is sent as soon as the server has written about 16 KiB", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));
@@ -381,7 +381,7 @@ describe("A ping", () => {
     assert.ok(pongs(link).length === 1 && sentBytes > 16_384 && sentBytes < 17_000, `${sentBytes} bytes`);
   });
 
-  it("is still acknowledged if a second ping arrives while its acknowledgement is delayed", () => {
+  it("both pings are acknowledged if a second ping arrives while the first acknowledgement is delayed", () => {
     const link = RawLink.greeted();
     call(link, 1);
     for (const first of [1, 3]) link.peer.frame(ping, 0, 0, zeros(8).fill(first));

@@ -26,7 +26,7 @@ function retainedBytes({ queue = [] }: Http2Stream): number {
   return [...buffers].reduce((sum, buffer) => sum + buffer.byteLength, 0);
 }
 
-test("small messages that wait for a stalled reader do not keep their slabs alive, and arrive intact", () => {
+test("small messages that wait for a stalled reader do not retain their large backing buffers, and arrive intact", () => {
   const { link, call, reader, received } = stalledCall();
   const filler = new Uint8Array(1000);
   while (call.queuedBytes === 0) {
@@ -46,7 +46,7 @@ test("small messages that wait for a stalled reader do not keep their slabs aliv
 
 test("the queued tail of a message that exhausted the window does not keep the whole message's buffer alive", () => {
   const { link, call } = stalledCall();
-  // A reader that is paused returns no credit for a stream that already has an unread message.
+  // Send one small message first: a paused reader stops granting flow-control credit once it has an unread message.
   call.send(Uint8Array.of(1));
   link.settle();
 

@@ -7,7 +7,7 @@ import { UploadPool } from "./upload-pool.ts";
 
 const mib = 1024 * 1024;
 
-/** A server with a pool of 2 MiB, and twenty connections to it. */
+/** Starts a server with an upload pool of 2 MiB, and opens twenty connections to it. */
 function start() {
   const clock = new ManualClock();
   const handlers = { hasRoom: true };
@@ -49,7 +49,7 @@ test("large requests are throttled while the handlers have no capacity, and smal
   assert.equal(okCount(), 40);
 });
 
-test("uploads of any size succeed without waiting for a reservation to expire, whichever others are cancelled", () => {
+test("a cancelled upload frees its reservation at once, so the remaining uploads succeed without waiting for it to expire", () => {
   const request = fc.tuple(fc.nat(3), fc.integer({ min: 1, max: 2 * mib }), fc.boolean());
   const property = fc.property(fc.array(request, { minLength: 10, maxLength: 30 }), (drawn) => {
     const { handlers, send, run, okCount } = start();

@@ -8,7 +8,7 @@ import type { WireLimits } from "./limits.ts";
 const mib = 1024 * 1024;
 const limits = { assemblySizeMax: 2 * mib, connectionWindowSizeMax: mib };
 
-/** A server that responds to `/t.T/Now` at once and leaves `/t.T/Later` to the test. */
+/** Starts a server that responds to `/t.T/Now` at once, and collects `/t.T/Later` calls in `pending` without responding. */
 function start(more: Partial<WireLimits> = {}) {
   const pending: UnaryCall[] = [];
   const results: UnaryResult[] = [];
@@ -25,7 +25,7 @@ function start(more: Partial<WireLimits> = {}) {
 }
 
 describe("large requests that share a connection", () => {
-  it("succeed whatever their sizes while others are cancelled, and the initial window is restored afterwards", () => {
+  it("requests of any size succeed while others are cancelled, and the initial window is restored afterwards", () => {
     const size = fc.oneof(fc.integer({ min: 1, max: 10_000 }), fc.integer({ min: 10_000, max: 2 * mib }));
     const requests = fc.array(fc.tuple(size, fc.nat(4)), { minLength: 20, maxLength: 40 });
     const bytes = new Uint8Array(2 * mib);
@@ -44,7 +44,7 @@ describe("large requests that share a connection", () => {
     fc.assert(property, { numRuns: 8 });
   });
 
-  it("are throttled while the handler is behind, and small ones overtake them", () => {
+  it("large requests are throttled while the handler is behind, and small ones overtake them", () => {
     const { link, pending, send, unsentBytes, okCount } = start();
     const message = new Uint8Array(500_000);
     for (let count = 0; count < 200; count++) send("Later", message);
@@ -62,7 +62,7 @@ describe("large requests that share a connection", () => {
     assert.equal(okCount(), 300);
   });
 
-  it("are not stopped by calls that block, nor timed out while they are queued", () => {
+  it("a large request that is queued behind calls that never get a response does not time out, and eventually succeeds", () => {
     const { link, send, okCount } = start({ requestDeadlineMs: 2000 });
     for (let count = 0; count < 4; count++) send("Later", new Uint8Array(mib));
     send("Now", new Uint8Array(mib));
@@ -70,7 +70,7 @@ describe("large requests that share a connection", () => {
     assert.equal(okCount(), 1);
   });
 
-  it("do not starve a stream that had used most of its window before", () => {
+  it("throttling large requests does not starve a stream that had already used much of its flow-control window", () => {
     const { link, send } = start();
     let echoCount = 0;
     const stream = link.client.stream("/t.T/Echo", {}, { onMessage: () => echoCount++, onEnd: () => {} });
@@ -83,7 +83,7 @@ describe("large requests that share a connection", () => {
     assert.equal(echoCount, 101);
   });
 
-  it("succeed even if each is larger than assemblySizeMax", () => {
+  it("concurrent requests succeed even if each is larger than assemblySizeMax", () => {
     const { link, send, okCount } = start({ messageSizeMax: 16 * mib });
     for (let count = 0; count < 3; count++) send("Now", new Uint8Array(10 * mib));
     link.settle();

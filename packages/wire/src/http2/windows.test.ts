@@ -7,7 +7,7 @@ import { ReceiveWindow } from "./receive-window.ts";
 import { sniffProtocol } from "./sniff.ts";
 
 describe("the connection's receive window", () => {
-  it("keeps the peer's view of the window equal to ours", () => {
+  it("ReceiveWindow accepts exactly as many bytes as it has granted to the peer, and always leaves the peer half a window", () => {
     const step = fc.record({
       received: fc.integer({ min: 0, max: 70_000 }),
       passedMs: fc.integer({ min: 0, max: 300 }),
@@ -32,7 +32,7 @@ describe("the connection's receive window", () => {
     );
   });
 
-  it("doubles for a peer that fills it quickly, up to its bound, and not for a slow one", () => {
+  it("the receive window grows to its maximum for a peer that fills it quickly, and does not grow for a slow peer", () => {
     const fast = new ReceiveWindow(400_000);
     const slow = new ReceiveWindow(400_000);
     for (let count = 1; count <= 100; count++) {
@@ -44,7 +44,7 @@ describe("the connection's receive window", () => {
     assert.deepEqual([fast.sizeBytes, slow.sizeBytes], [400_000, 65_535]);
   });
 
-  it("grants no flow-control credit for buffered data", () => {
+  it("ReceiveWindow grants no flow-control credit for buffered data", () => {
     const window = new ReceiveWindow(65_535);
     window.take(60_000);
     assert.equal(window.credit(0, 50_000), 0);
@@ -54,7 +54,7 @@ describe("the connection's receive window", () => {
 });
 
 describe("an abuse budget", () => {
-  it("allows an initial burst, refills at its rate up to the burst size, and grows with earn()", () => {
+  it("AbuseBudget allows an initial burst, refills at its rate up to the burst size, and grows with earn()", () => {
     const budget = new AbuseBudget({ burst: 10, perSecond: 2, nowMs: 0 });
     const allowed = (nowMs: number) => {
       let count = 0;
@@ -68,7 +68,7 @@ describe("an abuse budget", () => {
 });
 
 describe("the frame reader", () => {
-  it("reads the same frames however the bytes are split", () => {
+  it("FrameReader reads the same frames however the bytes are split", () => {
     const frame = fc.record({
       type: fc.nat(255),
       flags: fc.nat(255),
@@ -127,6 +127,7 @@ describe("sniffProtocol()", () => {
     ["\u0016\u0003", "http1"],
   ] as const;
   for (const [text, expected] of cases) {
-    it(`returns ${expected} for ${JSON.stringify(text)}`, () => assert.equal(sniffProtocol(bytes(text)), expected));
+    it(`sniffProtocol() returns ${expected} for ${JSON.stringify(text)}`, () =>
+      assert.equal(sniffProtocol(bytes(text)), expected));
   }
 });

@@ -22,7 +22,7 @@ const method = (path: string, streams: boolean) => ({
   responseDeserialize: same,
 });
 
-/** The reference: the same service on @grpc/grpc-js, which runs on node:http2. */
+/** Returns the reference server, which implements the test service with @grpc/grpc-js on node:http2. */
 function reference(): Server {
   const server = new Server({ "grpc.max_receive_message_length": 2 * 1024 * 1024 });
   server.addService(
@@ -57,7 +57,7 @@ function ours(clock: NodeClock): GrpcServer {
   return server;
 }
 
-describe("this server and @grpc/grpc-js return the same responses to the same calls", () => {
+describe("GrpcServer compared with @grpc/grpc-js", () => {
   const clock = new NodeClock();
   const jsServer = reference();
   const ourServer = ours(clock);
@@ -99,18 +99,18 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
       return new Promise((resolve) => client.unary(path, message, options, (result) => resolve(summary(result))));
     });
 
-  it("messages of various lengths", async () => {
+  it("GrpcServer and grpc-js both echo messages of 0 bytes to 2 MiB", async () => {
     for (const size of [0, 1, 16_379, 16_384, 70_000, 2 * 1024 * 1024]) {
       const message = Buffer.alloc(size, "etcd");
       assert.equal(await unary("/d.D/Echo", message), message.toString("base64"));
     }
   });
 
-  it("an error with a text outside ASCII", async () => {
+  it("GrpcServer and grpc-js return the same status for an error with a non-ASCII message", async () => {
     assert.deepEqual(await unary("/d.D/Fail", Buffer.alloc(0)), [9, "nö: 100%"]);
   });
 
-  it("a deadline", async () => {
+  it("a call that gets no response fails with DEADLINE_EXCEEDED against both GrpcServer and grpc-js", async () => {
     // Compare only the status code: the message depends on whether the client or the server times out first.
     const code = await both((client) => {
       return new Promise((resolve) => {
@@ -121,7 +121,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
     assert.equal(code, 4);
   });
 
-  it("metadata that fills several frames", async () => {
+  it("GrpcServer and grpc-js both accept metadata that spans several frames", async () => {
     const metadata = Metadata.of([
       ["long", "x".repeat(20_000)],
       ["raw-bin", new Uint8Array(9000).fill(200)],
@@ -129,7 +129,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
     assert.equal(await unary("/d.D/Echo", Buffer.from("hi"), { metadata }), Buffer.from("hi").toString("base64"));
   });
 
-  it("a thousand calls at once", async () => {
+  it("GrpcServer and grpc-js both respond correctly to 1,000 concurrent calls", async () => {
     const results = await Promise.all(Array.from({ length: 1000 }, (_, n) => unary("/d.D/Echo", Buffer.from(`${n}`))));
     assert.deepEqual(
       results,
@@ -137,7 +137,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
     );
   });
 
-  it("a bidirectional stream", async () => {
+  it("GrpcServer and grpc-js echo the same messages on a bidirectional stream", async () => {
     const heard = await both((client) => {
       return new Promise<{ sizes: number[]; code: number }>((resolve) => {
         const sizes: number[] = [];
@@ -152,7 +152,7 @@ describe("this server and @grpc/grpc-js return the same responses to the same ca
 });
 
 describe("gzipCodec", () => {
-  it("decompresses valid input, and stops at the size limit", () => {
+  it("gzipCodec decompresses valid input, and reports output above the size limit and truncated input", () => {
     const packed = gzipSync(Buffer.alloc(1000, 1));
     assert.equal(gzipCodec.decompress(packed, 1000).length, 1000);
     assert.equal(gzipCodec.decompress(packed, 999), "tooLarge");

@@ -63,21 +63,21 @@ describe("@grpc/grpc-js as client of this server", () => {
     return `${result.code} ${result.details}`;
   }
 
-  it("has its message echoed, short or long", async () => {
+  it("a grpc-js client gets messages of 0 bytes to 2 MB echoed unchanged", async () => {
     for (const size of [0, 1, 100, 20_000, 2_000_000]) {
       const message = Buffer.alloc(size, 7);
       assert.deepEqual(await say("/demo.Echo/Say", message), message);
     }
   });
 
-  it("gets many concurrent responses", async () => {
+  it("a grpc-js client gets the right response to each of 200 concurrent calls", async () => {
     const results = await Promise.all(Array.from({ length: 200 }, (_, n) => say("/demo.Echo/Say", Buffer.alloc(n, n))));
     results.forEach((result, n) => {
       assert.deepEqual(result, Buffer.alloc(n, n));
     });
   });
 
-  it("gets one message from a reply in pieces", async () => {
+  it("a grpc-js client receives a reply from replyInPieces() as one message", async () => {
     assert.deepEqual(await say("/demo.Echo/Pieces", Buffer.alloc(0)), Buffer.alloc(0));
     const large = await say("/demo.Echo/Pieces", Buffer.alloc(1));
     assert.ok(Buffer.isBuffer(large));
@@ -85,7 +85,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     for (const at of [0, 50_000, 19_999_999]) assert.equal(large[at], (20_000_000 - at + (at % 50_000)) & 127);
   });
 
-  it("gets status codes and their texts", async () => {
+  it("a grpc-js client receives the status code and message of a failed call", async () => {
     assert.equal(await failure("/demo.Echo/Fail"), "9 no: é%");
     assert.equal(await failure("/demo.Echo/Nope"), "12 unknown method Nope for service demo.Echo");
     assert.equal(await failure("/other.Thing/Nope"), "12 unknown service other.Thing");
@@ -93,7 +93,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     assert.equal(await failure("/demo.Echo/Say", Buffer.alloc(2_097_153)), tooLarge);
   });
 
-  it("streams in both directions until its half close", async () => {
+  it("a grpc-js client exchanges messages on a bidirectional stream, and gets status OK after its half-close", async () => {
     const chat = client.makeBidiStreamRequest("/demo.Echo/Chat", same, same);
     const sizes: number[] = [];
     chat.on("data", (message: Buffer) => sizes.push(message.length));
@@ -104,7 +104,7 @@ describe("@grpc/grpc-js as client of this server", () => {
     assert.deepEqual(sizes, [3, 200_000, 0, 16_384]);
   });
 
-  it("shares the port with an HTTP/1.1 client, which gets responses to two consecutive requests", async () => {
+  it("the gRPC port also responds to two consecutive HTTP/1.1 requests", async () => {
     for (const path of ["/a", "/b"]) {
       const response = await fetch(`http://${listener.address}${path}`);
       assert.equal(await response.text(), `plain ${path}`);

@@ -8,7 +8,7 @@ import type { HttpService } from "../http/index.ts";
 import type { ByteStream } from "../http2/index.ts";
 
 describe("node:http2 (nghttp2) as client", () => {
-  it("has its Huffman encoding decoded correctly for every octet", async () => {
+  it("the server decodes nghttp2's Huffman coding of every visible or non-ASCII byte in a header value", async () => {
     const server = new GrpcServer({ clock: new NodeClock() });
     const names: string[] = [];
     server.unary("/t.T/Headers", (call) => {
@@ -40,7 +40,7 @@ describe("node:http2 (nghttp2) as client", () => {
     assert.deepEqual(JSON.parse(Buffer.concat(chunks).subarray(5).toString()), Object.values(values));
   });
 
-  it("is slowed, not refused, when it posts many large bodies at once", async () => {
+  it("60 concurrent large POST requests from node:http2 all succeed, although together they exceed assemblySizeMax", async () => {
     const limits = { assemblySizeMax: 1024 * 1024, connectionWindowSizeMax: 1024 * 1024 };
     const server = new GrpcServer({ clock: new NodeClock(), limits });
     const service: HttpService = {

@@ -1,6 +1,6 @@
 /**
- * Clients the system may have: curl, nghttp and h2load (nghttp2), and gRPC's C core through Python. A missing program
- * skips its tests.
+ * Tests the server with clients installed on the system: curl, nghttp and h2load (nghttp2), and gRPC's C core through Python.
+ * A test is skipped if its program is missing.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -24,7 +24,7 @@ interface Missing {
 
 function run(command: string, args: readonly string[], input = Buffer.alloc(0)): Promise<Outcome | Missing> {
   return new Promise((resolve, reject) => {
-    // The option `timeout` would keep this process alive after a failed start.
+    // Use a signal, because the `timeout` option of `spawn` would keep this process alive if the program fails to start.
     const child = spawn(command, args, { signal: AbortSignal.timeout(30_000) });
     let stdout = "";
     let stderr = "";
@@ -122,7 +122,7 @@ describe("third-party clients", () => {
 
   const grpcHeaders = ["-H", "content-type: application/grpc", "-H", "te: trailers"];
 
-  it("curl makes a gRPC call with prior knowledge", async (t) => {
+  it("a gRPC call from curl with --http2-prior-knowledge succeeds", async (t) => {
     const args = [
       "-sv",
       "--http2-prior-knowledge",
@@ -158,7 +158,7 @@ describe("third-party clients", () => {
     });
   });
 
-  it("nghttp sends a field section in CONTINUATION frames", async (t) => {
+  it("a call from nghttp succeeds when its headers span CONTINUATION frames", async (t) => {
     const args = ["-v", "--continuation", "-d", body, ...grpcHeaders, `${url}/demo.Echo/Say`];
     await using(t, run("nghttp", args), ({ stdout }) => {
       const sizeBytes = Number(/send HEADERS frame <length=(\d+)/.exec(stdout)?.[1]);
@@ -167,7 +167,7 @@ describe("third-party clients", () => {
     });
   });
 
-  it("h2load gets every response", async (t) => {
+  it("all 5,000 requests from h2load succeed", async (t) => {
     const args = ["-n", "5000", "-c", "4", "-m", "50", "-d", body, ...grpcHeaders, `${url}/demo.Echo/Say`];
     await using(t, run("h2load", args), ({ stdout }) => assert.match(stdout, /5000 succeeded, 0 failed, 0 errored/));
   });

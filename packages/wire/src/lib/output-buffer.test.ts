@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { BufferPool } from "./buffer-pool.ts";
 import { OutputBuffer } from "./output-buffer.ts";
 
-test("a released view stays intact until it is reclaimed, whatever other connections write", () => {
+test("the bytes of an OutputBuffer view stay intact between release() and reclaim(), whatever any connection writes", () => {
   const step = fc.record({
     connection: fc.nat(2),
     sizes: fc.array(fc.oneof(fc.nat(5000), fc.nat(200_000)), { maxLength: 3 }),
@@ -34,7 +34,7 @@ test("a released view stays intact until it is reclaimed, whatever other connect
   );
 });
 
-test("a pool recycles arrays by size, and keeps no more than its limit of each", () => {
+test("BufferPool reuses arrays by size class, and retains no more than its byte limit per class", () => {
   const pool = new BufferPool(8192);
   const taken = [pool.take(4000), pool.take(4096), pool.take(2049)];
   for (const bytes of taken) pool.give(bytes);

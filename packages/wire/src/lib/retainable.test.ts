@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { retainable } from "./retainable.ts";
 
-test("the result of retainable() has the same bytes, and keeps at most twice its length alive", () => {
+test("retainable() returns the same bytes, in a backing buffer of at most twice their length", () => {
   for (const slab of [new Uint8Array(4096), Buffer.alloc(4096)]) {
     for (let at = 0; at < slab.length; at++) slab[at] = at % 251;
 

@@ -1,4 +1,4 @@
-/** The differences that a v3 replay reports, and the few that it tolerates. */
+/** Tests which differences from a recorded v3 response the replay reports, and which it tolerates. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { compareResponse } from "./compare.ts";
@@ -25,7 +25,7 @@ test("a remaining TTL may differ from the recording by 3 s or 10 %, but must hav
   assert.deepEqual(accepted("~100", ["~89", "~90"]), ["~90"]);
 });
 
-test("headers inside a transaction count only in a strict comparison", () => {
+test("a difference in the header of a transaction's nested response is reported only in a strict comparison", () => {
   const want = { responses: [{ response_put: { header: "R+1" } }] };
   const got = { responses: [{ response_put: { header: "R+2" } }] };
 
@@ -33,7 +33,7 @@ test("headers inside a transaction count only in a strict comparison", () => {
   assert.equal(compareResponse(want, got, { isStrict: true }).length, 1);
 });
 
-test("watch events may be batched freely, but a revision is split only into fragments", () => {
+test("the comparison ignores how watch events are batched, but reports a revision that is split without the fragment flag", () => {
   const header = { cluster_id: "1", member_id: "2", revision: "9", raft_term: "1" };
   const batch = (...revisions: string[]) => ({
     header,

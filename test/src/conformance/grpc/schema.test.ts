@@ -1,4 +1,4 @@
-/** The server and the replayer read the same schema, so a replay cannot notice a wrong field number. These tests do. */
+/** The server and the replayer read the same schema, so a replay cannot notice a wrong field number. These tests check the numbers. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import protobuf from "protobufjs";
@@ -51,7 +51,7 @@ test("the schema has every field, enum value and method of the etcd3 client's sc
   );
 });
 
-test("the lock, election and health messages have the fields that they were recorded with", () => {
+test("the lock, election and health messages have the same fields and field numbers as when the recordings were made", () => {
   const header = "ResponseHeader header = 1";
   const recorded = {
     "v3lockpb.LockRequest": ["bytes name = 1", "int64 lease = 2"],

@@ -1,4 +1,4 @@
-/** A recording that is merged from several runs matches at any base index, and rejects every other change. */
+/** Tests that a recording merged from several runs matches at any starting v2 index, and that other differences are reported. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { JsonObject } from "../json.ts";
@@ -29,7 +29,7 @@ const recording = {
 };
 const differencesOf = (got: Observed, isStrict = false) => compareResponse(recording, got, { base: 100, isStrict });
 
-test("a recording matches at another base index, with a TTL that is 2 s off", () => {
+test("a response matches its recording even if the v2 index starts elsewhere and the TTL is 2 s off", () => {
   assert.deepEqual(differencesOf(responseAt(100, { ttl: { $ttl: 8 } }), true), []);
 });
 
@@ -67,14 +67,14 @@ test("a change to the status, headers, completion, order or kind of body is repo
     assert.notDeepEqual(differencesOf({ ...responseAt(100), ...change }), [], JSON.stringify(change));
 });
 
-test("the trailing newline counts only in a strict comparison", () => {
+test("a missing trailing newline is reported only in a strict comparison", () => {
   const got = { ...responseAt(100), endsInNewline: false };
 
   assert.equal(differencesOf(got).length, 0);
   assert.equal(differencesOf(got, true).length, 1);
 });
 
-test("a stream is split into its complete documents", () => {
+test("documentsOf() returns the complete JSON documents of a streamed body, and nothing for plain text", () => {
   assert.deepEqual(documentsOf('{"a":"}\\""}[1]\n{"b":"}'), [{ a: '}"' }, [1]]);
   assert.deepEqual(documentsOf("100: Key not found [7]"), []);
 });

@@ -53,7 +53,7 @@ test("the timeline of a restore drill stays a side branch while production is id
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
-test("the timeline of a restore drill is a side branch even if the first upload of its notice is lost", async () => {
+test("the timeline of a restore drill is a side branch even if the first heartbeat that notifies production of it is lost", async () => {
   const { world, act, standings } = await fixture();
   const { objects } = world.archive;
   const set = objects.set.bind(objects);
@@ -90,7 +90,7 @@ test("a restored cluster's timeline becomes the default; if the old cluster retu
   );
 });
 
-test("production, its clone and its replica all report a fork", async () => {
+test("when a clone of production uploads to the same archive, production, the clone and the replica all report the conflict", async () => {
   const { production, act } = await fixture();
   const replica = await act("add a replica");
   const clone = await act("clone");
@@ -150,7 +150,7 @@ test("replacing the backup key without keeping the old one starts a new timeline
 });
 
 for (const suffix of [".segment", ".part", ".checkpoint"]) {
-  test(`an idle cluster replaces a deleted ${suffix} object`, async () => {
+  test(`the archive of an idle cluster becomes restorable again after a ${suffix} object is deleted`, async () => {
     const { world, production, idle } = await fixture();
     world.archive.objects.delete(world.archive.names(suffix)[0]!);
     await idle(20);
@@ -159,7 +159,7 @@ for (const suffix of [".segment", ".part", ".checkpoint"]) {
 }
 
 for (const wallOffsetMs of [yearMs, -yearMs]) {
-  test(`a clock that is wrong by ${wallOffsetMs} ms prunes nothing, also across a restart`, async () => {
+  test(`a member that restarts with its clock off by ${wallOffsetMs} ms does not prune old restore points`, async () => {
     const { world, production, idle, write } = await fixture();
     const [host] = production.hosts;
     await idle(55);
@@ -173,7 +173,7 @@ for (const wallOffsetMs of [yearMs, -yearMs]) {
   });
 }
 
-test("a replica's lag follows an idle primary's heartbeats, and a promotion reports whether the primary may still run", async () => {
+test("an idle primary's heartbeats bound a replica's lag; once the primary stops, the lag grows and primaryMayRun is false", async () => {
   const { world, production, idle, act } = await fixture();
   const { replica } = (await act("add a replica")).members[0]!;
   await idle(130);
@@ -183,7 +183,7 @@ test("a replica's lag follows an idle primary's heartbeats, and a promotion repo
   assert.ok(replica.status().lagMs >= 80 * intervalMs && !replica.status().primaryMayRun);
 });
 
-test("per interval, three busy members make at most 1.3 PUT and LIST requests, and idle ones or an idle replica 0.1", async () => {
+test("a busy cluster averages at most 1.3 S3 requests per upload interval, and an idle cluster or replica at most 0.1", async () => {
   const { world, production, idle, act } = await fixture(3);
   for (const host of production.hosts) production.kill(host);
   production.schedule = { snapshotIntervalMs: 21_600 * intervalMs, retentionMs: 604_800 * intervalMs };

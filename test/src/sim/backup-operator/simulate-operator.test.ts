@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { MemoryArchive } from "@etcd-ts/server/testing";
 import { simulateOperator } from "./simulate-operator.ts";
 
-test("every healthy status in the first seeds is accurate", async () => {
+test("for seeds 1 to 4 of the operator model, every backup or replica that reports a healthy status really is healthy", async () => {
   const checked = { backups: 0, replicas: 0 };
   for (let seed = 1; seed <= 4; seed++) {
     const verdict = await simulateOperator(seed);

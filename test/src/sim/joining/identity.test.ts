@@ -1,4 +1,4 @@
-/** Clones, reverted disks, second clusters and changing machines, on the real peer transport of the operations model. */
+/** Tests cloned and reverted disks, duplicate clusters and replaced machines, with the operations model's real peer transport. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin } from "@etcd-ts/server/testing";
@@ -41,7 +41,7 @@ class Site extends OperationsWorld {
     await this.expect(() => this.isWhole());
   }
 
-  /** Waits until the machine reports, from now on, that it waits with this code. */
+  /** Runs until the machine logs a new "waiting for an operator" line with `code`, and asserts that no member runs on it. */
   async waits(machine: Machine, code: string): Promise<void> {
     const from = this.log.length;
     const report = `@${machine.host} waiting for an operator {"code":"${code}"`;
@@ -75,7 +75,7 @@ class Site extends OperationsWorld {
   }
 }
 
-test("a new member with another cluster name waits, and one without a name joins", async () => {
+test("a new member with a different --initial-cluster-token waits for an operator, and one without the flag joins", async () => {
   const site = await Site.start();
   const staging = site.stranger("staging", ["--initial-cluster-token=staging"]);
   staging.start();
@@ -112,7 +112,7 @@ test("peers refuse a clone that advertises its original's URL", async () => {
   assert.equal(original.process, process);
 });
 
-test("--keep-data makes a refused copy the member, and its original is refused from then on", async () => {
+test("after etcdutl rejoin --keep-data, a refused clone takes over as the member, and its original is refused from then on", async () => {
   const site = await Site.start();
   const [original] = site.followers;
   const clone = site.clone(original);
@@ -147,7 +147,7 @@ test("the clones of a whole cluster do not start, including one whose original i
 });
 
 for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
-  test(`a reverted disk is recognized by ${evidence}, and rejoins on command`, async () => {
+  test(`a member detects its reverted disk from ${evidence}, and rejoins after etcdutl rejoin`, async () => {
     const site = await Site.start();
     const [machine] = site.followers;
     const snapshot = machine.volume.copy();
@@ -167,7 +167,7 @@ for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
   });
 }
 
-/** Returns a cluster that grew from one member, whose flags still list only itself. That member is stopped. */
+/** Returns a cluster that grew from one member, whose `--join` still lists only itself. That member is stopped. */
 async function grownCluster() {
   const site = await Site.start({ size: 1 });
   const first = site.leader;
@@ -179,7 +179,7 @@ async function grownCluster() {
   return { site, first, others };
 }
 
-test("an empty member does not bootstrap while its former peers dial it", async () => {
+test("a member with a wiped disk does not bootstrap a second cluster while its former peers dial it", async () => {
   const { site, first } = await grownCluster();
   first.replaceVolume();
   await site.waits(first, "second-cluster");
@@ -255,7 +255,7 @@ test("with --target-voters, a surplus member stays a learner until a voter fails
   await site.converge();
 });
 
-test("a member that was removed automatically joins again without exiting", async () => {
+test("a member that the leader removed as dead joins again when it reconnects, without its process exiting", async () => {
   const site = await Site.start({ size: 4, removesDeadMembers: true });
   const [absent] = site.followers;
   site.network.unplugged.add(absent.host);

@@ -36,7 +36,7 @@ async function clusterOf(count: number, options: JoiningWorld["options"] = {}) {
   return setting;
 }
 
-test("empty members bootstrap only when all listed ones respond, and then as voters", async () => {
+test("members without data bootstrap only once all members listed in --join respond, and all start as voters", async () => {
   const { world, hosts, logged, converge } = hostsOf(3);
   hosts[0].start();
   hosts[1].start();
@@ -47,7 +47,7 @@ test("empty members bootstrap only when all listed ones respond, and then as vot
   assert.deepEqual(world.actions, { bootstrap: 3 });
 });
 
-test("a member that the others do not list waits for their bootstrap, and joins", async () => {
+test("a member that is missing from the others' --join list waits until they have bootstrapped, and then joins as a learner", async () => {
   const { world, hosts, waitFor } = hostsOf(1);
   const stray = world.addStray("a");
   stray.start();
@@ -92,7 +92,7 @@ test("a member that lost its disk, or only its WAL and store, returns under a ne
   assert.equal(world.missingKey(hosts[0].member!), undefined);
 });
 
-test("a name is refused while its member runs, and taken over only after that member was unreachable for 30 s", async () => {
+test("a new member cannot take the name of a running member, and takes it only after that member was unreachable for 30 s", async () => {
   const { world, hosts, waitFor } = await clusterOf(3);
   const twin = world.addStray("m1");
   twin.start();
@@ -105,7 +105,7 @@ test("a name is refused while its member runs, and taken over only after that me
   await waitFor(() => twin.member?.serving === true, 10_000);
 });
 
-test("a member that reuses the address of another does not replace it", async () => {
+test("a new member that reuses the peer URL of a dead member under a different name does not replace that member", async () => {
   const { world, hosts, logged } = await clusterOf(3);
   hosts[1].kill();
   const other = world.addStray("other");
@@ -116,7 +116,7 @@ test("a member that reuses the address of another does not replace it", async ()
   assert.equal(world.actions["replace"], undefined);
 });
 
-test("a member whose advertised URL does not reach it is neither added nor updated", async () => {
+test("a wrong advertised peer URL is refused, both when a new member joins and when an existing member changes its URL", async () => {
   const { world, hosts, logged } = await clusterOf(3);
   const stray = world.addStray("a");
   stray.options = { advertisePeerUrls: ["http://typo:2380"] };
@@ -187,7 +187,7 @@ for (const walDir of [undefined, "wal"]) {
   });
 }
 
-test("a token file is required if the leader has one, and any of its lines is accepted", async () => {
+test("if the leader has a join token file, a joining member must present a token that matches one of its lines", async () => {
   const peerAuth = { tokenFile: "token", hasMutualTls: true, hasClientCertAuth: false };
   const { world, hosts, waitFor, converge } = hostsOf(1, { peerAuth });
   const place = (host: JoiningHost, text: string) => host.disk.place("token", new TextEncoder().encode(text));
@@ -208,7 +208,7 @@ test("a token file is required if the leader has one, and any of its lines is ac
   await converge();
 });
 
-test("quorum recovery takes effect once, and members with old data join the survivor", async () => {
+test("a quorum recovery with the same --once token takes effect only once, and members with old data join the survivor", async () => {
   const { world, hosts, waitFor, converge } = await clusterOf(3);
   const [survivor] = hosts;
   const recover = () => survivor.recover({ once: "first" });
@@ -243,7 +243,7 @@ test("quorum recovery on a member that has recorded its removal is canceled, so 
   await waitFor(() => membership.isRemoved(memberId) && removed.member === undefined);
   for (const host of hosts) host.kill();
   assert.equal(await removed.recover(), "refused");
-  // Release 1.1 wrote its request without reading the data.
+  // Simulate release 1.1, which wrote the recovery request file without checking whether the member was removed.
   removed.disk.place(`${dataDir}/member/RECOVER_QUORUM`, new Uint8Array(0));
   removed.start();
   await logged(/canceled the quorum recovery/);
@@ -278,7 +278,7 @@ test("a recovery requested while the member waits to start is canceled by that s
   assert.deepEqual(world.actions, { bootstrap: 3, "cancel-quorum-recovery": 1 });
 });
 
-test("a recovery token that was used on an empty volume cannot be used again", async () => {
+test("a recover-quorum --once token that was used on an empty volume cannot be used again", async () => {
   const { hosts, converge } = hostsOf(1);
   await hosts[0].disk.mkdir(dataDir);
   assert.equal(await hosts[0].recover({ once: "t" }), "noData");

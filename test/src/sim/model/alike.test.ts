@@ -14,7 +14,7 @@ const { thing } = fc.letrec<{ thing: unknown }>((tie) => ({
   ),
 }));
 
-test("two values are alike exactly when they format identically", () => {
+test("isAlike() is true for two values exactly when show() formats them identically", () => {
   fc.assert(
     fc.property(thing, thing, (left, right) => {
       assert.equal(isAlike(left, right), show(left) === show(right));

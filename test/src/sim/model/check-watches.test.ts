@@ -11,7 +11,7 @@ const put = (key: string): SeenEvent => {
 };
 const deletion = (key: string): SeenEvent => ({ revision: 2, key, kv: undefined, prevKv: undefined });
 
-/** Returns the violations of a watch from revision 2 that filters out deletes, possibly after a compaction. */
+/** Returns the violations of a watch that starts at compacted revision 2, filters out deletes, and receives the events `told`. */
 function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deletion("b"), put("c")]): string[] {
   const watch = { step: 1, key: "\0", end: "\0", prevKv: false };
   const events = (list: readonly SeenEvent[]): Told => ({ kind: "events", at: 5, ms: 0, revision: 2, events: list });
@@ -30,13 +30,13 @@ function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deleti
   return checkWatches(history, { model: buildModel(observer), compactions: new Compactions(history) });
 }
 
-test("a put that is superseded within the compacted revision may be missing, also for a watch that filters deletes", () => {
+test("checkWatches() lets a watch that filters deletes miss a put whose key was deleted in the same, compacted revision", () => {
   assert.deepEqual(complaintsOf([put("c")]), []);
   assert.deepEqual(complaintsOf([put("b"), put("c")]), []);
   assert.deepEqual(complaintsOf([], [put("b"), deletion("b")]), []);
 });
 
-test("a watch that misses a key's final put in the compacted revision is reported", () => {
+test("checkWatches() reports a watch that misses a key's final put in the compacted revision", () => {
   assert.match(complaintsOf([put("b")])[0]!, /^watch of step 1: was told/);
   assert.match(complaintsOf([])[0]!, /^watch of step 1: missed .* before progress at 2$/);
 });

@@ -17,7 +17,7 @@ function setUp() {
   return { ledger, complaints, excuses, writeAt };
 }
 
-test("concurrent writes may be acknowledged in any order", () => {
+test("the ledger reports no violation when concurrent writes are acknowledged out of order", () => {
   const { ledger, complaints, writeAt } = setUp();
   const slow = ledger.nextWrite();
 
@@ -33,7 +33,7 @@ test("the loss of an acknowledged write is a violation if no recovery command an
   assert.match(complaints.join(), /b has lost the acknowledged write 1/);
 });
 
-test("both sides of an announced fork may accept writes, and the fork is counted once", () => {
+test("after a recovery announces a loss, both diverging histories may accept writes, and the ledger counts one excused loss", () => {
   const { ledger, complaints, excuses, writeAt } = setUp();
   ledger.announce({ kept: [0], discardsOthers: false });
 
@@ -51,7 +51,7 @@ test("an announced loss does not excuse losing a write that the announcement pro
   assert.match(complaints.join(), /b has lost the acknowledged write 1/);
 });
 
-test("an announced loss does not excuse a fork that begins at a later write", () => {
+test("an announced loss does not excuse histories that diverge at a write made after the announcement", () => {
   const { ledger, complaints, writeAt } = setUp();
   ledger.announce({ kept: [0], discardsOthers: true });
   writeAt("a", [0, 1]);
@@ -61,7 +61,7 @@ test("an announced loss does not excuse a fork that begins at a later write", ()
   assert.match(complaints.join(), /b has lost the acknowledged write 3/);
 });
 
-test("a member that discards its writes to join the other side of a fork is a violation unless the operator agreed", () => {
+test("the ledger reports a member that discards its writes to adopt a diverged history, unless discardsOthers was announced", () => {
   for (const discardsOthers of [false, true]) {
     const { ledger, complaints, writeAt } = setUp();
     ledger.announce({ kept: [0], discardsOthers });
@@ -83,7 +83,7 @@ test("after two competing recoveries, a member may discard its last write only i
   }
 });
 
-test("ledger.excuse() excuses only a fork that begins at a write that it covers", () => {
+test("ledger.excuse() excuses diverging histories only if covers() accepts the write at which they diverge", () => {
   const { ledger, complaints, excuses, writeAt } = setUp();
   ledger.excuse({ name: "reverted disk", covers: (write) => write === 1 });
 

@@ -1,4 +1,4 @@
-/** Recovery requests, and the members that a recovery leaves behind. */
+/** Tests quorum recovery requests, and what happens to the other members after one member is recovered. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { requestRejoin, WalFailedError } from "@etcd-ts/server/testing";
@@ -7,7 +7,7 @@ import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 
 const requestPath = `${dataDir}/member/RECOVER_QUORUM`;
 
-/** Recovers a follower that is cut off, while the others have written the key `new`. */
+/** Isolates a follower, writes the key `new` on the other members, and then runs a quorum recovery on the follower. */
 async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = false } = {}) {
   const cluster = await RecoverySite.start({ joins });
   const { site, leader, follower } = cluster;
@@ -34,7 +34,7 @@ for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag
   });
 }
 
-test("restarted members wait even if they forgot the commit of their last write, and join on the operator's command", async () => {
+test("after a recovery, members with a newer write wait for etcdutl rejoin, even if they do not know that it was committed", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   follower.stop();
   await site.put(leader, "new");
@@ -73,7 +73,7 @@ test("members that have no newer writes rejoin automatically after each of two c
 });
 
 for (const hasMore of [false, true]) {
-  test(`old members ${hasMore ? "with" : "without"} further writes never run if --join omits the survivor`, async () => {
+  test(`after a recovery, old members ${hasMore ? "with" : "without"} newer writes do not start, even if --join omits the survivor`, async () => {
     const { site, leader, follower, second } = await RecoverySite.start();
     follower.stop();
     if (hasMore) await site.put(leader, "new");
@@ -112,7 +112,7 @@ test("a recovered member ignores its removal by the old generation", async () =>
   assert.ok(site.has(follower, "recovered"));
 });
 
-test("of two members that were recovered separately, the returning one waits", async () => {
+test("if two members were recovered separately, the one that starts while the other runs waits for an operator", async () => {
   const { site, leader, follower } = await RecoverySite.start();
   for (const survivor of [leader, follower]) {
     site.stopAll();
@@ -149,7 +149,7 @@ test("a leftover recovery request is canceled if peers that start at the same ti
   assert.ok(site.has(follower, "new"));
 });
 
-test("a power cut at any step of a recovery leads to exactly one generation", async () => {
+test("a recovery that is interrupted by a power cut at any step still records exactly one new generation", async () => {
   const { site, follower } = await RecoverySite.start({ size: 2 });
   site.stopAll();
   await site.recover(follower, { acceptsLoss: true });
@@ -249,7 +249,7 @@ test("a member that restarts without a quorum gives that as the reason why its b
   assert.match(leader.member!.backupStatus()!.error!, /has not caught up with a leader/);
 });
 
-test("recovering a former leader reports a loss after its commit index, because the others have replaced its later entries", async () => {
+test("recovering a former leader reports that writes after its commit index are lost, even though its own log is longer", async () => {
   const { site, leader, follower } = await RecoverySite.start();
   const commit = leader.member!.appliedIndex;
   site.isolate(leader);

@@ -1,11 +1,11 @@
-/** Disks that are reverted while the cluster is degraded, copies without `--join`, and histories that meet after they have diverged. */
+/** Tests disks that are reverted while the cluster is degraded, clones without `--join`, and members with diverged histories. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemberCluster } from "@etcd-ts/server/testing";
 import { Machine } from "../operations/machine.ts";
 import { RecoverySite } from "./recovery-site.ts";
 
-/** Returns a stopped cluster in which only the leader still has the key `new`: the follower was reverted, and the second missed it. */
+/** Returns a stopped cluster in which only the leader still has the key `new`: `follower` was reverted, and `second` was down. */
 async function revertedCluster({ isCommitStored }: { readonly isCommitStored: boolean }) {
   const cluster = await RecoverySite.start({ joins: false });
   const { site, leader, follower, second } = cluster;
@@ -32,7 +32,7 @@ async function startSlowPeer(site: RecoverySite, machine: Machine) {
   return peer;
 }
 
-test("a peer that still has a reverted member's lost write wins the election, even without its commit index", async () => {
+test("a peer that still has a reverted member's lost write wins the election, even if it forgot that the write committed", async () => {
   const { site, leader, follower, second } = await revertedCluster({ isCommitStored: false });
   const peer = await startSlowPeer(site, leader);
   follower.start();
@@ -98,7 +98,7 @@ test("of two leaders with copies of the witness, one stops and keeps its writes 
   assert.ok(site.has(follower, "right"));
 });
 
-test("a clone is refused without --join too", async () => {
+test("a clone of a running member is refused even in a cluster that does not use --join", async () => {
   const { site, leader, follower } = await RecoverySite.start({ joins: false });
   const clone = new Machine(site.world, { name: follower.name, host: "clone", flags: follower.flags });
   clone.volume = follower.volume.copy();

@@ -1,4 +1,4 @@
-/** Recoveries of two members with a witness, and witness holders that restart with lost or outdated data. */
+/** Tests quorum recovery of two members with a witness, and restarts of the member that holds the witness with lost or old data. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../operations/machine.ts";
@@ -102,7 +102,7 @@ test("a recovery without the witness holder reports a likely loss, and the holde
   await site.waits(leader, "generation");
 });
 
-test("a forced start on a fresh copy of the holder leaves the original and its witness alone", async () => {
+test("--force-new-cluster on a copy of the witness holder's disk does not stop the original from accepting writes", async () => {
   const { site, leader } = await degradedPair();
   const drill = new Machine(site.world, { name: "drill", host: "drill", flags: () => ["--force-new-cluster"] });
   drill.volume = leader.volume.copy();
@@ -134,7 +134,7 @@ for (const state of ["empty", "reverted"]) {
   });
 }
 
-test("a pair that restarts elects a leader although the witness hangs", async () => {
+test("two members that restart together elect a leader even if the witness does not respond", async () => {
   const { site, follower } = await degradedPair();
   site.stopAll();
   site.isolate();
@@ -153,7 +153,7 @@ for (const role of ["leader", "follower"] as const) {
     other.stop();
     await site.put(holder, "new");
 
-    // A follower's election shows in the record's term. A leader must first have replaced its token.
+    // A reverted follower is detected by the term in the witness record. A leader is detected only after it has replaced its token.
     if (role === "leader") await site.pass(500);
     holder.replaceVolume(image);
     other.start();

@@ -55,7 +55,7 @@ test("a prefix over its quota accepts only writes that do not add usage, and a r
   assert.equal(write(put("\xfe", 1000)), undefined);
 });
 
-test("random transactions are rejected exactly when their net effect exceeds a nested quota", () => {
+test("with nested prefix quotas, a random transaction is rejected exactly when its net effect exceeds one of the quotas", () => {
   const { backend, store, quotas, set, write } = fixture();
   const random = new SeededRandom(1);
   const rules = Object.entries({ "": [260, 0], a: [150, 6], ab: [0, 2], abb: [30, 0], b: [90, 4], "b\xff": [40, 0] });
@@ -111,7 +111,7 @@ test("countBytes() sums the key and value sizes of a range, also across node bou
   }
 });
 
-test("a put that keeps its value fits into a full quota", () => {
+test("a full quota accepts a put with ignoreValue, and rejects a put of a larger value", () => {
   const { quotas, set, write } = fixture();
   set("k", { maxBytes: 11, maxKeys: 1 });
   write(put("k", 10));
@@ -122,7 +122,7 @@ test("a put that keeps its value fits into a full quota", () => {
   assert.equal(quotas.prefixes.refusalOfPut(put("k", 11).requestPut!, () => true)?.code, "quotaExceeded");
 });
 
-test("usage adds up directories like du, with history until it is compacted, also after a restart", async () => {
+test("a usage scan sums keys and bytes per directory, also after a reload, and counts history bytes until they are compacted", async () => {
   const { clock, store, write, usage } = fixture();
   write(put("/a/x/1", 94), put("/a/y", 6), put("/b/1", 6), put("/top", 1));
   write(put("/a/x/1", 4), del("/b/1"));
@@ -154,7 +154,7 @@ test("a usage scan of 40,000 directories with a limit returns the largest ones, 
   ]);
 });
 
-test("only a limit on written bytes needs an entry kind that earlier releases lack", () => {
+test("entryKindOf() returns 'write-bytes' for a rate limit that sets writeBytes, and 'quota' for one that does not", () => {
   const kindOf = (limits: Partial<quotapb.RateLimit>) =>
     entryKindOf(quotapb.QuotaChange.create({ setRateLimit: quotapb.RateLimit.create({ name: "a", ...limits }) }));
   assert.deepEqual([kindOf({ writes: 1 }), kindOf({ writes: 1, writeBytes: 1 })], ["quota", "write-bytes"]);
@@ -168,7 +168,7 @@ test("canonicalLimitName() normalizes wildcards and IP addresses, and rejects na
     assert.throws(() => canonicalLimitName(name), { code: "invalidLimit" }, name);
 });
 
-test("a name of an unknown kind, such as role:app, is rejected for a new rate limit but accepted for an existing one", () => {
+test("a rate limit name with an unknown prefix, such as role:app, is rejected for a new limit but accepted for an existing one", () => {
   for (const name of ["role:app", "group:dev", "ip:10.0.0.1", "User:alice", "CN=web"]) {
     assert.throws(() => newLimitName(name), { code: "invalidLimit" }, name);
     assert.equal(canonicalLimitName(name), name);

@@ -11,7 +11,7 @@ import { V2Store } from "./v2-store.ts";
 
 const path = "/1/state";
 
-/** Rewrites one key `count` times with values of about `chars`, and returns the events as they were applied. */
+/** Rewrites one key `count` times with values of about `chars` characters, and returns the events as they were applied. */
 async function rewritten({ count, chars }: { count: number; chars: number }) {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
@@ -33,7 +33,7 @@ function eventSince(store: V2Store, sinceIndex: number): Promise<V2Event | undef
   return watcher.next();
 }
 
-test("the last 1,000 events are served unchanged, with large values from the backend", async (t) => {
+test("watchers receive the last 1,000 events unchanged, and the large values of those events are read from the backend", async (t) => {
   const { backend, store, events } = await rewritten({ count: 1100, chars: 2100 });
   const peek = t.mock.method(backend, "peek");
 
@@ -55,7 +55,7 @@ test("small values, and events that a watch skips, are not read from the backend
   assert.equal(peek.mock.callCount(), 0);
 });
 
-test("a restart loads no large value of the history, and serves them all", async () => {
+test("a reopened store does not load the history's large values into memory, but still serves them to watchers", async () => {
   const { backend, events } = await rewritten({ count: 20, chars: 5000 });
 
   const loaded = loadV2Bucket(backend)?.events ?? [];
@@ -82,7 +82,7 @@ test("a snapshot has the newest events that fit in historyBytesMax, and at least
 
     assert.deepEqual(indexesWithin(Number.POSITIVE_INFINITY), newest(1000));
     assert.deepEqual(indexesWithin(0), newest(1));
-    // A record has a little over 200 bytes.
+    // Each stored event takes a little over 200 bytes, so three fit in 800.
     assert.deepEqual(indexesWithin(800), newest(3));
   }
 });

@@ -7,7 +7,7 @@ import { V2Store } from "./v2-store.ts";
 
 const depth = 20_000;
 
-test("a recursive read reaches the end of a tree that is deeper than the stack", () => {
+test("a recursive read of a tree that is 20,000 levels deep returns the leaf without overflowing the stack", () => {
   const store = V2Store.open({ backend: new MemoryBackend() });
   store.apply(Request.create({ method: "PUT", path: `/1${"/x".repeat(depth)}`, val: "end" }));
   const { event } = store.read({ path: "/1", recursive: true, sorted: true, nowMs: 0 });

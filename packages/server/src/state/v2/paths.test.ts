@@ -38,7 +38,7 @@ test("isHiddenBelow() considers only hidden names below the watched path", () =>
   assert.equal(isHiddenBelow("/1/d/longer", "/1/_d"), false);
 });
 
-test("times are written and read as Go does, to the nanosecond", () => {
+test("formatTime() and parseTime() use Go's RFC 3339 format, with nanosecond precision", () => {
   assert.equal(formatTime(0n), "1970-01-01T00:00:00Z");
   assert.equal(formatTime(1_500_000_000_120_000_000n), "2017-07-14T02:40:00.12Z");
   assert.equal(formatTime(-1n), "1969-12-31T23:59:59.999999999Z");

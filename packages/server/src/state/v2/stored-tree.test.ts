@@ -26,7 +26,7 @@ function parsed(pieces: Iterable<Uint8Array>): Record<string, unknown> {
   return JSON.parse(new TextDecoder().decode(joined([...pieces]))) as Record<string, unknown>;
 }
 
-test("the snapshot read from the store equals that of the in-memory tree", async () => {
+test("a snapshot produced from the backend equals the snapshot of the in-memory tree", async () => {
   const expiration = 2_000_000_000_000_000_000n;
   const requests = [
     { path: "/1/a/b", val: "<&>\u2028" },
@@ -41,7 +41,7 @@ test("the snapshot read from the store equals that of the in-memory tree", async
   assert.deepEqual(parsed(storedSnapshotPieces(backend.view(), { stats: store.stats })), wanted);
 });
 
-test("changes made while a view is read are not in the snapshot", async () => {
+test("a snapshot does not include changes that are committed after its backend view was opened", async () => {
   const { store, backend } = await filled([{ path: "/1/a" }, { path: "/1/b" }]);
   const pieces = storedSnapshotPieces(backend.view());
   store.apply(Request.create({ method: "DELETE", path: "/1/b" }));
@@ -52,7 +52,7 @@ test("changes made while a view is read are not in the snapshot", async () => {
   assert.equal(index, 2);
 });
 
-test("0.4's format has only client keys, without the namespace", async () => {
+test("a snapshot in the format of etcd 0.4 contains only client keys, without their /1 prefix", async () => {
   const { backend } = await filled([{ path: "/1/a/b" }, { path: "/0/members/1" }]);
   const { Root: root, WatcherHub: hub } = parsed(storedKeysPieces(backend.view()));
   const text = JSON.stringify(root);
@@ -65,7 +65,7 @@ for (const [version, isThere] of [
   ["3.4.0", true],
   ["3.7.0", false],
 ] as const)
-  test(`a snapshot's cluster version ${version} is ${isThere ? "kept" : "left out, for etcd 3.4 would not start from it"}`, async () => {
+  test(`a snapshot's cluster version ${version} is ${isThere ? "kept" : "left out, because etcd 3.4 would refuse to start"}`, async () => {
     const { backend } = await filled([
       { path: "/0/version", val: version },
       { path: "/1/version", val: version },
@@ -84,7 +84,7 @@ test("a snapshot for a member of 3.6 or later has the member records and the clu
   assert.doesNotMatch(text, /"\/1\/a"/);
 });
 
-test("the deepest possible tree is written and read without recursion", async () => {
+test("a snapshot of a tree of the maximum depth can be produced from the backend and restored", async () => {
   const path = `/1${"/x".repeat(998)}`;
   const { store, backend } = await filled([{ path }]);
   const other = V2Store.open({ backend: new MemoryBackend() });

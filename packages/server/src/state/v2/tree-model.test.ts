@@ -66,7 +66,7 @@ function contents(store: V2Store): Map<string, NaiveNode> {
   return found;
 }
 
-/** Returns the paths of the last events, read one by one from the history. */
+/** Returns the paths of the last `count` events, read one by one from the history. */
 async function lastPaths(store: V2Store, count: number): Promise<string[]> {
   const found: string[] = [];
   for (let index = store.index - count + 1; index <= store.index; index++) {
@@ -77,7 +77,7 @@ async function lastPaths(store: V2Store, count: number): Promise<string[]> {
   return found;
 }
 
-test("every sequence of operations has the same outcomes and nodes as in the naive tree", async () => {
+test("any sequence of operations gives the same results and nodes in V2Store as in the reference model NaiveTree", async () => {
   await fc.assert(
     fc.asyncProperty(operations, async (requests) => {
       const store = V2Store.open({ backend: new MemoryBackend() });
@@ -125,7 +125,7 @@ test("a store that is reopened from its bucket or restored from a snapshot equal
   );
 });
 
-test("members that were started at different times store the same records", async () => {
+test("a store that is opened midway from a copy of the bucket writes the same records as a store that was never reopened", async () => {
   const records = async (backend: MemoryBackend, store: V2Store) => {
     store.stage();
     await backend.commit();

@@ -43,10 +43,10 @@ test("a restored snapshot without history keeps its index when the store is open
 });
 
 const broken = [
-  ["an expiration that is no number", '[1,"a",1,1,"soon",false,""]'],
-  ["a directory that is not there", '[9,"a",1,1,"",false,""]'],
-  ["an index that is none", '[1,"a",-1,1,"",false,""]'],
-  ["no JSON", "["],
+  ["a non-numeric expiration", '[1,"a",1,1,"soon",false,""]'],
+  ["a missing parent directory", '[9,"a",1,1,"",false,""]'],
+  ["a negative index", '[1,"a",-1,1,"",false,""]'],
+  ["invalid JSON", "["],
 ] as const;
 
 for (const [name, record] of broken)
@@ -78,7 +78,7 @@ test("many small changes are eventually staged without a commit, and a frequentl
   assert.equal(stored.size, 20_004);
 });
 
-test("changes made while a commit is staged in slices are included in their final state", async () => {
+test("a commit that is staged over several event loop turns stores the final state of nodes that change between the turns", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const apply = (method: "PUT" | "DELETE", path: string): void => {
@@ -87,7 +87,7 @@ test("changes made while a commit is staged in slices are included in their fina
   for (let i = 0; i < 10_000; i++) apply("PUT", `/1/${i}`);
   let turns = 0;
   backend.beforeCommit(() => {
-    // After the first slice, change both nodes that were staged and nodes that were not.
+    // Between the turns of the commit, change some nodes that are already staged and some that are not.
     if (++turns === 1) for (const i of [0, 1, 9_998]) apply("DELETE", `/1/${i}`);
     if (turns === 2) for (const i of [1, 2, 9_999, 10_000]) apply("PUT", `/1/${i}`);
     return turns > 2;

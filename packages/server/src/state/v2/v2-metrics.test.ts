@@ -6,7 +6,7 @@ import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { declareV2Metrics } from "./v2-metrics.ts";
 import { V2Store } from "./v2-store.ts";
 
-test("operations of the v2 key space are counted under etcd's names and actions", () => {
+test("v2 operations are counted in the etcd_debugging_store_* metrics, with etcd's action labels", () => {
   const metrics = new RecordedMetrics();
   const store = V2Store.open({ backend: new MemoryBackend() });
   declareV2Metrics(metrics, store);

@@ -27,7 +27,7 @@ function watch(store: V2Store, path: string, options: Partial<WatchOptions> = {}
   return watcher;
 }
 
-/** Returns the events a watcher has got so far, without waiting for more. */
+/** Returns the events that a watcher has received so far, without waiting for more. */
 async function taken(watcher: V2Watcher): Promise<string[]> {
   const keys: string[] = [];
   for (;;) {
@@ -45,7 +45,7 @@ test("a snapshot that etcd 3.4.23 wrote is read, and written again to the same b
   assert.equal(store.index, 7);
 });
 
-/** A snapshot in whose history an event is missing. */
+/** Returns the JSON of a snapshot whose event history has a gap in its indexes. */
 function withGap(): string {
   const other = open();
   for (const path of ["/1/a", "/1/b", "/1/c"]) put(other, path);
@@ -73,7 +73,7 @@ test("apply() rejects an unknown method", () => {
   assert.throws(() => open().apply(Request.create({ method: "PATCH", path: "/1/a" })), UnknownV2MethodError);
 });
 
-test("a watcher receives one event, a streaming watcher all, and a closed watcher none", async () => {
+test("a plain watcher receives only the first event, a streaming watcher receives every event, and a closed one receives none", async () => {
   const store = open();
   const one = watch(store, "/1/a");
   const all = watch(store, "/1/a", { stream: true });
@@ -153,7 +153,7 @@ test("SYNC expires the keys that are due at its timestamp, in order of expiratio
   assert.deepEqual((await taken(gone)).slice(2), ["expire /1/b", "expire /1/a"]);
 });
 
-test("a watch from a past index returns the first matching event, or error 401 if it is older than the last 1000", async () => {
+test("a watch from a past index returns the first matching event, or error 401 if the index precedes the last 1,000 events", async () => {
   const store = open();
   put(store, "/1/a");
   for (let i = 0; i < 998; i++) put(store, "/1/other");
@@ -179,7 +179,7 @@ test("the last 1,000 events survive a restart when they were written in two comm
   assert.equal(put(reopened, "/1/next").node.modifiedIndex, 1502);
 });
 
-test("large events are staged before the commit, and small ones with it", async () => {
+test("stage() writes a large event to the backend at once, and defers a small event until the commit", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const stagedBy = (val: string): number => {

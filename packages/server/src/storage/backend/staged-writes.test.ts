@@ -5,7 +5,7 @@ import { type Staged, StagedWrites } from "./staged-writes.ts";
 
 const keyOf = (n: number) => Uint8Array.of(n >> 8, n);
 
-test("StagedWrites behaves like a sorted map, whichever entries it packs", () => {
+test("StagedWrites behaves like a sorted map under random sets, gets and scans, also when it packs entries into buffers", () => {
   const random = new SeededRandom(1);
   const writes = new StagedWrites({ packFromEntries: 5 });
   const model = new Map<number, Staged>();

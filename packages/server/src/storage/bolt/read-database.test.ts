@@ -46,7 +46,7 @@ for (const [bucket, encode] of [
   [buckets.authRoles, (name: Uint8Array) => authpb.Role.encode(authpb.Role.create({ name }))],
   [buckets.authUsers, (name: Uint8Array) => authpb.User.encode(authpb.User.create({ name }))],
 ] as const) {
-  test(`names of any length in ${bucket} fit the backend, and are written back in full`, async () => {
+  test(`names of any length in ${bucket} are imported within the backend's key size limit, and are exported in full`, async () => {
     const lookAlike = `${"r".repeat(backendKeyBytesMax - 8)}\0\0\0\0\0\0\0\0`;
     const names = [1, 1977, 1978, 1979, 2500, 5000, 32_768].map((length) => "r".repeat(length));
     const keys = [...names, lookAlike, "z"].map(text).sort(compareBytes);
@@ -69,9 +69,9 @@ const nothing = new Uint8Array(0);
 for (const [what, bucket, pairs, reason] of [
   ["an unknown bucket", "kez", [[text("a"), nothing]], /unknown bucket "kez"/],
   ["a revision beyond 2^53", "key", [[revisionKey(10n ** 16n), nothing]], /holds revision 10000000000000000/],
-  ["a revision without headroom", "key", [[revisionKey(2n ** 53n - 5n), nothing]], /holds revision 9007199254740987/],
-  ["such a compaction", "meta", [[text("scheduledCompactRev"), revisionKey(2n ** 63n - 1n)]], /holds revision 92233/],
-  ["a key that is no revision", "key", [[text("short"), nothing]], /expected a revision/],
+  ["a revision just below 2^53", "key", [[revisionKey(2n ** 53n - 5n), nothing]], /holds revision 9007199254740987/],
+  ["a compaction > 2^53", "meta", [[text("scheduledCompactRev"), revisionKey(2n ** 63n - 1n)]], /holds revision 92233/],
+  ["a malformed revision key", "key", [[text("short"), nothing]], /expected a revision/],
   [
     "names that differ only in invalid UTF-8",
     "authRoles",
@@ -79,7 +79,7 @@ for (const [what, bucket, pairs, reason] of [
     /two role names are not valid UTF-8/,
   ],
 ] as const) {
-  test(`a database with ${what} is refused with the cause`, () => assert.rejects(imported(bucket, pairs), reason));
+  test(`importing a database with ${what} fails and says why`, () => assert.rejects(imported(bucket, pairs), reason));
 }
 
 test("a database whose revision was bumped to the limit of 9e15 and then grew by 1e12 can be imported", async () => {

@@ -18,7 +18,7 @@ async function viewOf(content: Partial<Record<Bucket, Readonly<Record<string, st
   return backend.view();
 }
 
-/** Runs the generator to completion, and counts its slices of work. */
+/** Runs the generator to completion, and returns the file layout and the number of steps taken. */
 function finish(work: Generator<undefined, FileLayout>): { layout: FileLayout; slices: number } {
   for (let slices = 1; ; slices++) {
     const { done, value } = work.next();
@@ -65,11 +65,11 @@ async function contentOf(file: Uint8Array): Promise<string[]> {
 
 const etcdsBuckets = "alarm: auth: authRoles: authUsers: cluster: key: lease: members: members_removed: meta:";
 
-test("the file of an empty store has all of etcd's buckets", async () => {
+test("the bbolt file written for an empty store has all of etcd's buckets", async () => {
   assert.equal((await contentOf(fileOf(await viewOf({}), undefined))).join(" "), etcdsBuckets);
 });
 
-test("the file has the store's content, except data specific to etcd-ts", async () => {
+test("the written bbolt file has the store's content, except data specific to etcd-ts", async () => {
   const view = await viewOf({
     [buckets.key]: { a: "1", b: "" },
     [buckets.alarm]: { raised: "" },
@@ -85,7 +85,7 @@ test("the file has the store's content, except data specific to etcd-ts", async 
   );
 });
 
-test("a large store is written in many slices of bounded work", async () => {
+test("writeDatabase() writes a large store in many steps, and no single scan reads more than 310 kB", async () => {
   const keys = Array.from({ length: 5000 }, (_, i) => [`key-${`${i}`.padStart(4, "0")}`, "x".repeat(i % 900)]);
   const view = await viewOf({ [buckets.key]: Object.fromEntries(keys) });
   let visited = 0;

@@ -6,7 +6,7 @@ import { liveHistory } from "./testing/crash-history.ts";
 
 const seeds = 600;
 const cuts = 6;
-/** Seed of the first history; `npm run suite -- properties` sets others. */
+/** Seed of the first random history of WAL operations. `npm run suite -- properties` overrides it. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
 test(`${seeds * cuts} power cuts lose nothing acknowledged and leave no partial record`, async () => {

@@ -7,11 +7,11 @@ import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes 
 import { WalCorruptionError } from "./wal-errors.ts";
 
 const path = `${walDir}/0000000000000000-0000000000000000.wal`;
-/** The vote is a realistic ID, so that a hard state misread as an entry has an impossible term. */
+/** The hard state of the test log. Its vote is a realistic member ID, so that a hard state misread as an entry has an impossible term. */
 const state = { term: 1, vote: 0x8e9e_05c5_2164_694dn, commit: 3 };
 const written: readonly raftpb.Entry[] = [entryOf(1), entryOf(2, 1, 700), entryOf(3), entryOf(4)];
 
-/** A closed log of a few records, in a file without preallocated space. */
+/** Creates and closes a log of a few records, in a file without preallocated space. */
 async function closedLog(): Promise<{ fakes: WalFakes; bytes: Uint8Array }> {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 0 });
@@ -20,7 +20,7 @@ async function closedLog(): Promise<{ fakes: WalFakes; bytes: Uint8Array }> {
   return { fakes, bytes: fakes.disk.contents(path) };
 }
 
-/** Opens a log with these bytes; returns its entries, or that it is corrupt. */
+/** Opens a log that consists of `bytes`, and returns its entries, or "corrupt" on a `WalCorruptionError`. */
 async function outcome(fakes: WalFakes, bytes: Uint8Array): Promise<readonly raftpb.Entry[] | "corrupt"> {
   fakes.disk.place(path, bytes);
   try {
@@ -44,7 +44,7 @@ test("any flipped bit in the WAL is detected as corruption or leaves the entries
     assert.deepEqual(found, written.slice(0, 3), `bit ${bit}`);
     harmless.push(bit);
   }
-  // Padding, and bits of a header that no reader looks at.
+  // The only harmless flips are in padding and in header bits that the reader ignores.
   assert.ok(harmless.length < 0.05 * bytes.byteLength * 8, `${harmless.length} bits`);
 });
 

@@ -9,7 +9,10 @@ import { SnapshotFiles } from "./snapshot-files.ts";
 import { appended, entryOf, openWal, type WalFakes, walDir, walFakes } from "./testing/wal-fixture.ts";
 import { Wal } from "./wal.ts";
 
-/** Written by etcd 3.4.23: one member, killed and restarted once, a snapshot at index 22; preallocated zeros cut off. */
+/**
+ * Directory with the WAL and snapshot files of a single etcd 3.4.23 member that was killed and restarted once.
+ * The snapshot is at index 22. The WAL's preallocated zeros were removed.
+ */
 const recorded = new URL("../../../src/storage/wal/testdata/etcd-3.4.23/", import.meta.url);
 const segment = "0000000000000000-0000000000000000.wal";
 const snapDir = "member/snap";
@@ -23,7 +26,7 @@ function recordedFakes(): WalFakes {
   return fakes;
 }
 
-test("a log of etcd 3.4 is read from its beginning", async () => {
+test("opening a WAL written by etcd 3.4 without a snapshot returns its metadata, its hard state and all its entries", async () => {
   const { metadata, hardState, entries } = await openWal(recordedFakes());
   const { nodeId, clusterId } = etcdserverpb.Metadata.decode(metadata);
   assert.deepEqual(hardState, { term: 3, vote: nodeId, commit: 37 });

@@ -8,7 +8,7 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
 const tuning = { segmentSizeBytes: 4096, segmentsKept: 1 };
 const large = (index: number) => entryOf(index, 1, 1000);
 
-/** Compares what the disk was asked to do with `testdata/NAME.trace`, or writes that file with REWRITE_GOLDEN=1. */
+/** Asserts that a trace of disk operations equals `testdata/NAME.trace`. With REWRITE_GOLDEN=1, it first rewrites that file. */
 function assertTrace(name: string, trace: string): void {
   const path = new URL(`../../../src/storage/wal/testdata/${name}.trace`, import.meta.url);
   if (process.env["REWRITE_GOLDEN"] === "1") writeFileSync(path, trace);
@@ -84,7 +84,7 @@ test("repair copies the torn segment before it truncates it", async () => {
   assertTrace("repair", await traceOf(killed, () => openWal(killed, tuning)));
 });
 
-test("opening erases the bytes after the last record, and preallocates a short segment", async () => {
+test("opening a WAL zeroes the bytes after the last record, and extends a short segment to the full segment size", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [entryOf(1)] });

@@ -38,7 +38,7 @@ const entry = fc.record({
 });
 const state = fc.record({ term: fc.maxSafeNat(), vote: fc.bigInt(0n, 2n ** 64n - 1n), commit: fc.maxSafeNat() });
 
-test("consecutive records are encoded as by the generated codec", () => {
+test("RecordEncoder produces the same bytes as the generated protobuf codec for any sequence of records", () => {
   const records = fc.array(fc.oneof(entry, state), { maxLength: 12 });
   fc.assert(
     fc.property(fc.nat(0xffff_ffff), records, (crc, list) => {
@@ -56,7 +56,7 @@ test("consecutive records are encoded as by the generated codec", () => {
   );
 });
 
-test("a record whose checksum has a short varint is encoded as by the generated codec", () => {
+test("RecordEncoder produces the same bytes as the generated codec for a record whose checksum is a short varint", () => {
   // Search for an entry whose checksum fits in a two-byte varint.
   const small = findEntry((crc) => crc < 0x4000);
   const encoder = new RecordEncoder(0);
@@ -83,7 +83,7 @@ test("clear() discards the bytes and keeps the checksum", () => {
   assert.equal(encoder.crc, crc);
 });
 
-test("every record starts at a multiple of eight", () => {
+test("every record starts at an offset that is a multiple of eight bytes", () => {
   const encoder = new RecordEncoder(0);
   for (let size = 0; size < 20; size++) {
     encoder.metadata(new Uint8Array(size).fill(1));
@@ -91,7 +91,7 @@ test("every record starts at a multiple of eight", () => {
   }
 });
 
-test("a frame header round-trips, and zero marks the end", () => {
+test("readFrameHeader() returns the sizes of an encoded record, and undefined for the all-zero header that ends the log", () => {
   const encoder = new RecordEncoder(0);
   encoder.metadata(new Uint8Array(70_000));
   const frame = readFrameHeader(encoder.bytes(), 0)!;

@@ -22,7 +22,7 @@ function naive(bytes: Uint8Array): walpb.Record | undefined {
   }
 }
 
-test("records are read as the generated codec reads them", () => {
+test("readRecordFields() decodes any record that the generated codec encoded", () => {
   const record = fc.record({
     type: fc.maxSafeInteger(),
     crc: fc.nat(0xffff_ffff),

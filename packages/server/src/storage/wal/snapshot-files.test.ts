@@ -71,7 +71,7 @@ test("loadNewest() loads the newest snapshot that the WAL records", async () => 
   assert.equal(await files.loadNewest([]), undefined);
 });
 
-test("a corrupt file is set aside, and the previous one is loaded", async () => {
+test("loadNewest() renames a corrupt snapshot file to .broken, and loads the previous snapshot", async () => {
   const { disk, files } = await setUp();
   await files.save(snapshotOf(5));
   await files.save(snapshotOf(9));
@@ -81,7 +81,7 @@ test("a corrupt file is set aside, and the previous one is loaded", async () => 
   assert.deepEqual(await disk.readdir(dir), ["0000000000000001-0000000000000005.snap", `${name}.broken`]);
 });
 
-test("a snapshot file with any flipped bit is rejected, except for three unused bits (etcd-io/etcd#14102)", async () => {
+test("a snapshot file with any flipped bit is rejected, unless it is one of three unused bits (etcd-io/etcd#14102)", async () => {
   const { disk, files } = await setUp();
   await files.save(snapshotOf(9));
   const path = `${dir}/0000000000000001-0000000000000009.snap`;
@@ -105,7 +105,7 @@ test("loadNewest() renames an empty snapshot file to .broken, removes temporary 
   assert.deepEqual(await disk.readdir(dir), ["0000000000000001-0000000000000009.snap.broken", "db"]);
 });
 
-test("a failing sync fails save() and leaves nothing", async () => {
+test("save() rejects and leaves no file behind if the sync fails", async () => {
   const { disk, files } = await setUp(({ kind }) => (kind === "sync" ? "EIO" : undefined));
   await assert.rejects(files.save(snapshotOf(5)), { code: "EIO" });
   assert.deepEqual(await disk.readdir(dir), []);
@@ -150,7 +150,7 @@ test("a file from saveStream() with any flipped bit is rejected, except for thre
   }
 });
 
-test("a data stream that fails leaves no file", async () => {
+test("saveStream() rejects and leaves no file behind if its data stream throws", async () => {
   const { disk, files } = await setUp();
   async function* failing(): AsyncGenerator<Uint8Array> {
     yield new Uint8Array(10);

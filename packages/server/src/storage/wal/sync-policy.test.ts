@@ -16,7 +16,7 @@ test("fsyncs on a slow disk run in the thread pool", () => {
   assert.equal(policy.choosesDirect(1000, 0), false);
 });
 
-test("a direct sync that stalls moves syncs to the thread pool for ten times the duration of the stall", () => {
+test("a main-thread sync that stalls moves syncs to the thread pool for ten times the duration of the stall", () => {
   const policy = new SyncPolicy("adaptive");
   policy.tookDirect(20, 0);
   assert.equal(policy.choosesDirect(1000, 0), false);
@@ -26,7 +26,7 @@ test("a direct sync that stalls moves syncs to the thread pool for ten times the
   assert.equal(policy.choosesDirect(1000, 0), true);
 });
 
-test("a high average latency does not prevent the next trial of direct mode", () => {
+test("when syncs return to the main thread after a slow period, the high average latency of that period is disregarded", () => {
   const policy = new SyncPolicy("adaptive");
   for (let nowMs = 0; nowMs < 100; nowMs++) policy.tookDirect(1.5, nowMs);
   policy.tookPool(0.5, 1000);
@@ -34,14 +34,14 @@ test("a high average latency does not prevent the next trial of direct mode", ()
   assert.equal(policy.choosesDirect(1000, 0), true);
 });
 
-test("the policy does not retry direct syncs while the thread pool is slow too", () => {
+test("after a stall, syncs do not return to the main thread while syncs in the thread pool are slow too", () => {
   const policy = new SyncPolicy("adaptive");
   policy.tookDirect(20, 0);
   policy.tookPool(5, 10_000);
   assert.equal(policy.choosesDirect(1000, 0), false);
 });
 
-test("the modes direct and pool ignore latency and write size", () => {
+test("the fixed sync modes 'direct' and 'pool' ignore latency and write size", () => {
   const direct = new SyncPolicy("direct");
   direct.tookDirect(1000, 0);
   assert.equal(direct.choosesDirect(10_000_000, 99), true);

@@ -64,7 +64,7 @@ test("entries of a later term replace those of the same index, and drop all late
   assert.deepEqual((await openWal(fakes)).entries, [entryOf(1), entryOf(2, 2)]);
 });
 
-test("entries overwritten before a snapshot do not reappear after it", async () => {
+test("an entry that a later term truncated does not reappear when the log is opened at a snapshot just before that entry", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [1, 2, 3, 4, 5].map((index) => entryOf(index)) });
@@ -74,7 +74,7 @@ test("entries overwritten before a snapshot do not reappear after it", async () 
   assert.deepEqual((await openWal(fakes, { snapshot: { index: 4, term: 2 } })).entries, []);
 });
 
-test("a leader's snapshot replaces the entries after its index", async () => {
+test("an entry appended after a leader's snapshot replaces the stale entry with the same index", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [1, 2, 3, 4].map((index) => entryOf(index)) });
@@ -84,7 +84,7 @@ test("a leader's snapshot replaces the entries after its index", async () => {
   assert.deepEqual((await openWal(fakes, { snapshot: { index: 3, term: 2 } })).entries, [entryOf(4, 2)]);
 });
 
-test("a log that starts after its snapshot and records it last, as etcdctl backup writes, is read completely", async () => {
+test("open() returns all entries of a log whose snapshot record comes after the entries, as etcdctl backup writes it", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(4, 2), entryOf(5, 2)], hardState: state(5, 2) });
@@ -115,7 +115,7 @@ test("open() rejects a snapshot that the log does not record, or records with an
   await (await openWal(fakes, { snapshot: { index: 2, term: 1 } })).wal.close();
 });
 
-test("open() refuses a log that lacks committed entries, as after syncs that were lost (etcd-io/etcd#14102)", async () => {
+test("open() refuses a log that lacks committed entries, which happens if the disk loses syncs (etcd-io/etcd#14102)", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1)], hardState: state(2) });
@@ -166,7 +166,7 @@ test("a batch with mustWrite is written without a sync, and survives a process k
   assert.deepEqual(hardState, state(1));
 });
 
-test("a new log starts small and grows until its next segment is ready, so that no write waits for it", async () => {
+test("the first segment starts at 1 MiB and grows until the next one is preallocated, so that no write waits for preallocation", async () => {
   const segmentSizeBytes = 4 * 1024 * 1024;
   const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
   const fakes = walFakes((clock) => ({ clock, delayMs: (operation) => (isSpare(operation) ? 50 : 0) }));
@@ -184,7 +184,7 @@ test("a new log starts small and grows until its next segment is ready, so that 
   assert.deepEqual(indexesOf((await openWal(fakes, { segmentSizeBytes })).entries), [1, 2, 3, 4, 5]);
 });
 
-test("a log that fills before its next segment is preallocated continues in the partial segment", async () => {
+test("if a segment fills up before the next one is fully preallocated, the log rotates to the partly preallocated segment", async () => {
   const mebibyte = 1024 * 1024;
   const segmentSizeBytes = 12 * mebibyte;
   const isSpare = ({ kind, path }: DiskOperation) => kind === "preallocate" && sparePattern.test(path);
@@ -228,7 +228,7 @@ test("close() writes pending records that needed no sync", async () => {
 
 for (const syncMode of ["direct", "pool"] as const) {
   for (const kind of ["write", "datasync"] as const) {
-    test(`after a failed ${kind} (${syncMode}) nothing is acknowledged any more`, async () => {
+    test(`in sync mode ${syncMode}, the WAL rejects all later appends and snapshots after a failed ${kind}`, async () => {
       let failing = false;
       const fault = (operation: DiskOperation) => (failing && operation.kind === kind ? "EIO" : undefined);
       const fakes = walFakes(() => ({ fault }));
@@ -263,7 +263,7 @@ test("batches that wait behind a failing sync fail too", async () => {
 
 const large = (index: number) => entryOf(index, 1, 1000);
 
-test("a full segment is followed by the next one, and both are read", async () => {
+test("the log rotates to a new segment when one is full, and open() returns the entries of all segments", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   for (let index = 1; index <= 10; index++) await appended(wal, { entries: [large(index)], hardState: state(index) });
@@ -305,7 +305,7 @@ test("open() refuses a log with a missing segment, and one whose segments do not
   await assert.rejects(openWal(fakes), { name: "WalCorruptionError", expected: /checksum/ });
 });
 
-test("release() removes the segments before a snapshot, but keeps the requested number", async () => {
+test("release() removes the segments before a snapshot, but keeps at least segmentsKept segments", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096, segmentsKept: 2 });
   for (let index = 1; index <= 14; index++) await appended(wal, { entries: [large(index)], hardState: state(index) });
@@ -341,7 +341,7 @@ test("open() copies a segment with a torn last record to .broken and truncates i
   assert.deepEqual((await openWal({ ...fakes, disk })).entries, [large(1), entryOf(2, 2)]);
 });
 
-test("writes and syncs are counted", async () => {
+test("writes and syncs are counted in the etcd_disk_wal_* metrics", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   await appended(wal, { entries: [entryOf(1)] });
@@ -377,7 +377,7 @@ test("open() rejects a segment without its initial records, because later writes
   await assert.rejects(openWal(fakes), WalCorruptionError);
 });
 
-test("appends to a held log are acknowledged after the release, and close() waits for them", async () => {
+test("appends after hold() are acknowledged only when the hold is released, and close() waits for them", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes);
   const release = wal.hold()!;

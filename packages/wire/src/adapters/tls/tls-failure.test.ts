@@ -21,7 +21,7 @@ for (const [code, text] of cases)
     assert.equal(tlsFailure({ code, message: `read ${code}` }), text);
   });
 
-test("an alert received during a write is reported like any other", () => {
+test("a TLS alert that surfaces as an EPROTO write error is reported as a remote error, in Go's wording", () => {
   const message =
     "write EPROTO 80AC:error:0A00042E:SSL routines:ssl3_read_bytes:tlsv1 alert protocol version:../ssl.c:1:";
   assert.equal(tlsFailure({ code: "EPROTO", message }), "remote error: tls: protocol version not supported");

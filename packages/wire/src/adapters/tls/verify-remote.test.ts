@@ -15,7 +15,7 @@ for (const [subjectaltname, host, matches] of [
   ["IP Address:0:0:0:0:0:0:0:1", "::2", false],
   ["IP Address:10.0.0.1", "common-name", false],
 ] as const) {
-  test(`${subjectaltname} ${matches ? "matches" : "does not match"} ${host}`, () => {
+  test(`the SAN ${subjectaltname} ${matches ? "matches" : "does not match"} the host ${host}`, () => {
     const certificate = { subject: { CN: "common-name" }, subjectaltname } as PeerCertificate;
     assert.equal(hasAlternativeName(certificate, host), matches);
   });

@@ -11,7 +11,7 @@ function directory(t: { after(run: () => void): void }): string {
   return dir;
 }
 
-test("a file that changes while it is read is used once it is stable", (t) => {
+test("refresh() keeps the old value if the file changes while it is read, and loads the new content on the next call", (t) => {
   const file = join(directory(t), "file");
   writeFileSync(file, "old");
   let next = "";

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { WatchFixture } from "./testing/watch-fixture.ts";
 
-describe("a requested progress notification", () => {
-  test("is reported for the whole stream, even without watches", () => {
+describe("requested progress notifications", () => {
+  test("a progress request gets one notification for the whole stream (watch ID -1), even if the stream has no watches", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.stream.progress();
@@ -17,7 +17,7 @@ describe("a requested progress notification", () => {
     ]);
   });
 
-  test("is sent after the events that were queued before the request", () => {
+  test("a progress notification is sent after the events that were queued before the progress request", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -31,7 +31,7 @@ describe("a requested progress notification", () => {
     ]);
   });
 
-  test("waits until a watch that starts in the past has caught up, even if the history has no events for it", () => {
+  test("a progress notification waits for a watch on a past revision to catch up, even if the history has no events for it", () => {
     const store = new WatchFixture();
     store.write("b=1");
     const client = store.client();
@@ -43,7 +43,7 @@ describe("a requested progress notification", () => {
     assert.deepEqual(client.seen(), [{ rev: 2, watchId: -1 }]);
   });
 
-  test("waits while the client does not read", () => {
+  test("a progress notification waits until a slow client resumes reading and has received the pending events", () => {
     const store = new WatchFixture();
     const client = store.client();
     client.create("a");
@@ -59,7 +59,7 @@ describe("a requested progress notification", () => {
     ]);
   });
 
-  test("is sent once the watch that it waits for is cancelled", () => {
+  test("a progress notification that waits for a watch to catch up is sent when that watch is cancelled", () => {
     const store = new WatchFixture();
     store.write("a=1");
     const client = store.client();
@@ -73,8 +73,8 @@ describe("a requested progress notification", () => {
   });
 });
 
-describe("periodic progress", () => {
-  test("carries the ID of each idle watch that requested it", () => {
+describe("periodic progress notifications", () => {
+  test("each idle watch with progressNotify gets a periodic progress notification with its own watch ID", () => {
     const store = new WatchFixture({ progressIntervalMs: 1000 });
     const client = store.client();
     client.create("a", { progressNotify: true });
@@ -96,7 +96,7 @@ describe("periodic progress", () => {
     ]);
   });
 
-  test("is not sent while events are queued, and stops with the last watch that requested it", () => {
+  test("periodic progress is not sent while events are queued, and its timer stops when no watch with progressNotify is left", () => {
     const store = new WatchFixture({ progressIntervalMs: 1000 });
     const client = store.client();
     client.create("a", { progressNotify: true });
