@@ -24,8 +24,10 @@ function show(format: Format, options: { isHex?: boolean; valuesOnly?: boolean }
 test("the simple format prints raw keys and values", () => assert.equal(show("simple"), "a\n\n\udcff\n"));
 test("--hex escapes each byte of a key or value", () =>
   assert.equal(show("simple", { isHex: true }), "\\x61\\x0a\n\\xff\n"));
-test("the valuesOnly option prints the values of a Range response without their keys", () => assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
-test("the table format is rejected for a Range response", () => assert.equal(show("table"), "table not supported as output format"));
+test("the valuesOnly option prints the values of a Range response without their keys", () =>
+  assert.equal(show("simple", { valuesOnly: true }), "\udcff\n"));
+test("the table format is rejected for a Range response", () =>
+  assert.equal(show("table"), "table not supported as output format"));
 
 test("the fields format quotes binary data", () => {
   const top = '"ClusterID" : 10\n"MemberID" : 11\n"Revision" : 3\n"RaftTerm" : 2\n';

@@ -19,7 +19,8 @@ const readable: readonly (readonly [string, number])[] = [
   ["+2m", 120_000],
   ["1m1m", 120_000],
 ];
-for (const [text, ms] of readable) test(`the duration ${text} parses to ${ms} ms`, () => assert.equal(parseGoDuration(text), ms + 0));
+for (const [text, ms] of readable)
+  test(`the duration ${text} parses to ${ms} ms`, () => assert.equal(parseGoDuration(text), ms + 0));
 
 for (const text of ["", "5", "-", "+", "s", "1 s", "1x", "1h ", "1.2.3s", ".s", "1e3s", "3000000h", "--1s", "1S"])
   test(`${JSON.stringify(text)} is not a duration`, () => assert.equal(parseGoDuration(text), undefined));

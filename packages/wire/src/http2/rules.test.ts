@@ -143,11 +143,7 @@ const streamErrors: [string, number, (peer: RawPeer) => void][] = [
   ["upgrade", ErrorCode.protocolError, (peer) => peer.headers(1, withField("upgrade", "h2c"))],
   ["keep-alive", ErrorCode.protocolError, (peer) => peer.headers(1, withField("keep-alive", "1"))],
   ["te other than trailers", ErrorCode.protocolError, (peer) => peer.headers(1, withField("te", "gzip"))],
-  [
-    "a malformed content-length",
-    ErrorCode.protocolError,
-    (peer) => peer.headers(1, withField("content-length", "+5")),
-  ],
+  ["a malformed content-length", ErrorCode.protocolError, (peer) => peer.headers(1, withField("content-length", "+5"))],
   [
     "a body shorter than its content-length",
     ErrorCode.protocolError,

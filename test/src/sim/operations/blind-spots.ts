@@ -1,6 +1,6 @@
 /**
- * The situations that no protocol can distinguish from ordinary ones (ADRs 0030 and 0034). Each excuses a fork only at the writes that it
- * concerns, and only if no party with the evidence could be reached.
+ * Faults that no protocol can tell from normal operation (ADRs 0030 and 0034). Each excuses a fork of the history only at the writes it
+ * affects, and only if no member or witness with evidence of those writes was reachable.
  */
 import type { Machine } from "./machine.ts";
 import { historyOf, keyOf, type OperationsWorld } from "./operations-world.ts";
@@ -41,12 +41,12 @@ export async function revert(world: OperationsWorld, { machine, image }: { machi
   world.ledger.excuse({ name, covers: (write) => wasBlind && forgotten.includes(write) });
 }
 
-/** Returns whether a machine runs a member with a working disk, which another machine can reach. */
+/** Returns whether a machine runs a member, has a working disk, and is reachable from the machine `other`. */
 export function canTell({ network }: OperationsWorld, { member, volume, host }: Machine, other: Machine): boolean {
   return member !== undefined && !volume.isHung && network.reaches(host, other.host);
 }
 
-/** Excuses a fork at any write that has not been acknowledged yet. */
+/** Tolerates, under `name`, a fork of the history that begins with any write that has not been acknowledged yet. */
 export function excuseLaterFork({ ledger }: OperationsWorld, name: string): void {
   const earlier = new Set(ledger.acknowledged.map(({ write }) => write));
   ledger.excuse({ name, covers: (write) => !earlier.has(write) });

@@ -1,4 +1,4 @@
-/** Checks the claims of `doctor` by trying each one, which takes simulated time. No other fault starts or ends during a check. */
+/** Verifies what `doctor` reports with writes, failures and restores. No other fault starts or ends during a check. */
 import type { Diagnosis } from "@etcd-ts/server";
 import type { Machine } from "./machine.ts";
 import { historyOf, type OperationsWorld } from "./operations-world.ts";
@@ -9,7 +9,7 @@ const writeMsMax = 5_000;
 const failoverMsMax = 20_000;
 const backupMsMax = 70_000;
 
-/** Runs `doctor` with access to all machines, and complains if it hides a second leader, or if its OK is not true. */
+/** Runs `doctor` with access to all machines, and reports a violation if it misses a second leader or wrongly reports OK. */
 export async function checkDoctor(world: OperationsWorld): Promise<Diagnosis> {
   const terminal = new Terminal(world);
   const before = await committingLeaders(world, terminal.machines);
@@ -25,7 +25,7 @@ export async function checkDoctor(world: OperationsWorld): Promise<Diagnosis> {
   return diagnosis;
 }
 
-/** Complains unless a write commits at every voter, and one commits after as many failures as the diagnosis tolerates. */
+/** Checks that a write commits at every voter, and that writes still commit after `failuresTolerated` machines have failed. */
 export async function checkOk(world: OperationsWorld, { failuresTolerated }: Diagnosis): Promise<void> {
   world.count("OK diagnoses");
   const survivors = world.machines.filter(({ process, member }) => process?.isListening && !member?.isLearner);
@@ -55,7 +55,7 @@ export async function checkOk(world: OperationsWorld, { failuresTolerated }: Dia
   }
 }
 
-/** Complains unless the default restore has production's last write within the lag that `doctor` accepts. */
+/** Checks that a restore of the default timeline includes the last acknowledged write, within the backup lag that `doctor` accepts. */
 export async function checkBackup(world: OperationsWorld): Promise<void> {
   const { write } = world.ledger.acknowledged.at(-1)!;
   world.count("restores");

@@ -1,4 +1,4 @@
-/** The `etcdutl` commands that can discard data, on a simulated machine. Each enters the loss that it has announced into the ledger. */
+/** The `etcdutl` commands that can discard data, on a simulated machine. Each records in the `Ledger` the data loss that it reports. */
 import { silentLogger } from "@etcd-ts/server";
 import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "./machine.ts";
@@ -33,7 +33,7 @@ export async function recoverQuorum(
   world.count("recovery requests");
   if (report.includes("Loses: none") && !acceptsLoss) return result;
 
-  // After an earlier fork, an index no longer shows on which side a write is.
+  // After an earlier fork, a write's index does not show which branch it is on, so also look for the write in this machine's WAL.
   const lastKept = Number(/Loses: [^.]*after index (\d+)/.exec(report)?.[1] ?? result.plan!.index);
   const wal = await volume.walText();
   const kept = ledger.acknowledged.filter(

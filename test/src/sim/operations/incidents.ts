@@ -1,6 +1,6 @@
 /**
- * The faults and mistakes of the operations model. A fault lasts until `heal`, so they accumulate. An incident does nothing where no
- * software could be safe, and says why.
+ * The faults and mistakes of the operations model. Faults last until `heal`, so they accumulate. An incident is skipped where no
+ * software could handle it safely; a comment there gives the reason.
  */
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";
@@ -15,7 +15,7 @@ import { dataDir } from "./volume.ts";
 
 type Incident = (world: OperationsWorld, machine: Machine) => Promise<void> | void;
 
-/** The time in which a starting member has asked its peers about itself. */
+/** The time that a starting member needs to check its own state with its peers. */
 const startMs = 3_000;
 
 const lostLog: Excuse = {
@@ -24,7 +24,7 @@ const lostLog: Excuse = {
   message: /was reverted|has already been bootstrapped/,
 };
 
-/** Without `--join`, the clone of an empty disk fails on its original's `--initial-cluster`. */
+/** The errors with which a clone may exit: it is detected as a copy, or its peer URL does not match `--initial-cluster`. */
 const refusedClone: Excuse = {
   name: "exit of a clone",
   errorClass: Error,
@@ -105,7 +105,7 @@ async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void>
   if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
 }
 
-/** Reverts a disk in whatever state the cluster is. Another member may miss the writes in between, and more may fail at the revert. */
+/** Copies a disk, sends writes, then reverts to the copy. At random, one other member misses the writes, and the others crash. */
 async function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
   const image = machine.volume.copy();
   const others = world.machines.filter((other) => other !== machine);
@@ -125,7 +125,10 @@ async function revertDisk(world: OperationsWorld, machine: Machine): Promise<voi
   await world.pass(startMs);
 }
 
-/** Without `--join`, an empty member keeps its ID. Either all others have its writes, or the witness has recorded that it ran alone. */
+/**
+ * Restarts a member on an empty disk without `--join`, so that it keeps its ID. Either all other members have its writes, or the
+ * witness has recorded that it ran alone.
+ */
 async function returnEmpty(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
   const others = world.machines.filter((other) => other !== machine);
@@ -177,8 +180,8 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
 }
 
 /**
- * A clone of a member that is stopped or unreachable is indistinguishable from a member that has moved, and may take
- * its place. So may the clone of a member that has been removed without knowing it: both may join again, and the first one does.
+ * Starts a copy of each original on a new host. If the original is stopped or unreachable, its clone looks like a member that has moved,
+ * and may take its place. So may the clone of a member that has been removed without knowing it: both may join again, and the first one does.
  */
 async function startClones(
   world: OperationsWorld,
@@ -272,7 +275,7 @@ async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<vo
   await consultDoctor(world, survivor);
 }
 
-/** A recovery is requested by mistake. The machine stays down while the cluster keeps writing, until all machines restart. */
+/** Runs `recover-quorum` by mistake, and starts the machine again after further writes. Half of the time all machines crash first. */
 async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
   await recoverQuorum(world, { machine });
   await world.commits(world.machines, 5_000);
@@ -281,7 +284,7 @@ async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<
   machine.start();
 }
 
-/** The chart's request file is left on a pod where it has no effect. Later, that pod is the first to start after an outage. */
+/** Leaves the Helm chart's `recover-quorum` file on a healthy member, and later starts that member first after a full outage. */
 async function forgetRequestFile(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
   machine.volume.disk.place(`${dataDir}/recover-quorum`, new Uint8Array(0));
@@ -296,7 +299,7 @@ async function forgetRequestFile(world: OperationsWorld, machine: Machine): Prom
   heal(world);
 }
 
-/** The survivor loses power at some step of its forced start. */
+/** Runs `recover-quorum`, and cuts the survivor's power at a random disk operation of its next start. */
 async function interruptRecovery(world: OperationsWorld, survivor: Machine): Promise<void> {
   for (const machine of world.machines) machine.stop();
   await recoverQuorum(world, { machine: survivor });
@@ -333,7 +336,7 @@ async function removeLiveMember(world: OperationsWorld, { member }: Machine): Pr
     await new Terminal(world).etcdctlAt(world.machines, ["member", "remove", formatId(member.memberId)]);
 }
 
-/** The machines boot before their file server. */
+/** Reboots all machines without their backup share mounted, and checks that `doctor` does not wrongly report OK. */
 async function unmountBackup(world: OperationsWorld): Promise<void> {
   if (!world.features.hasBackup || !(await becomesRedundant(world))) return;
   // Before the first upload, an empty mount point is indistinguishable from a new archive.

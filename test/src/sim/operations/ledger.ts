@@ -16,19 +16,19 @@ export interface Acknowledgement {
   readonly write: number;
   /** The log index of the write, or a later one. */
   readonly index: number;
-  /** The history of the member that responded. */
+  /** The history of the member that acknowledged the write. */
   readonly history: History;
-  /** The name of that member. */
+  /** The name of the member that acknowledged the write. */
   readonly name: string;
-  /** An object that identifies that member's volume. */
+  /** An object that identifies the acknowledging member's volume. */
   readonly volume: object;
-  /** An object that identifies that member's process. */
+  /** An object that identifies the acknowledging member's process. */
   readonly process?: object;
 }
 
 /** A command's statement that writes may be lost. */
 export interface Announcement {
-  /** The writes that it has promised to keep. */
+  /** The writes that the command has promised to keep. */
   readonly kept: readonly number[];
   /** Whether the operator has also agreed that other members discard their writes. */
   readonly discardsOthers: boolean;
@@ -38,13 +38,13 @@ export interface Announcement {
 
 /** A fault that no member could notice in time. */
 export interface BlindSpot {
-  /** The name under which it is counted, if it leads to a fork. */
+  /** The name under which the fault is counted, if it leads to a fork. */
   readonly name: string;
-  /** Returns whether it explains a fork of which one branch begins with this write. */
+  /** Returns whether the fault explains a fork of which one branch begins with this write. */
   covers(write: number): boolean;
 }
 
-/** `sentCount` dates an event by the number of writes that were sent before it. */
+/** An event with a logical timestamp: `sentCount` is the number of writes that were sent before the event. */
 type Dated<Event> = Event & { readonly sentCount: number };
 
 /** The acknowledged writes and the announced losses of one run. */

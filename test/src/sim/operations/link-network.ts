@@ -14,7 +14,7 @@ import {
   silenceReason,
 } from "@etcd-ts/server/testing";
 
-/** Packets arrive at multiples of this time, so that many share one step of the clock. */
+/** Maximum latency of a packet. Arrival times are multiples of it, so that many packets share one step of the clock. */
 const latencyMs = 10;
 const connectTimeoutMs = 2_000;
 
@@ -75,7 +75,7 @@ interface Route {
   readonly to: string;
 }
 
-/** Returns the outgoing side of a process. It is silent once the process's clock has ended. */
+/** Returns the `PeerConnector` for a process's outgoing requests and streams. It sends nothing once the process's clock has ended. */
 export function connectorOf(origin: Omit<Route, "to">): PeerConnector {
   return {
     openStream: (url, request, events) => new Stream({ ...origin, to: hostOf(url) }, { ...request, events }),
@@ -123,7 +123,7 @@ interface StreamRequest extends Pick<LinkRequest, "path" | "headers"> {
   readonly events: StreamEvents;
 }
 
-/** A response that stays open. As with TCP, what is written during a partition arrives after it, unless the reader has given up. */
+/** A streaming HTTP response. As with TCP, data written during a partition arrives afterwards, unless the reader has timed out. */
 class Stream {
   readonly route: Route;
   readonly #request: StreamRequest;

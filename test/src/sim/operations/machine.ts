@@ -6,7 +6,7 @@ import type { Excuse, Excuses } from "../excuses.ts";
 import { type Infrastructure, ServerProcess } from "./server-process.ts";
 import { dataDir, Volume } from "./volume.ts";
 
-/** The world as a machine sees it. */
+/** The parts of the simulation that a `Machine` uses. */
 export interface Surroundings extends Infrastructure {
   readonly excuses: Excuses;
   complain(text: string): void;
@@ -25,7 +25,7 @@ const shutdownMsMax = 10_000;
 const restartMsMin = 500;
 const restartMsMax = 8_000;
 
-/** A machine whose service is stopped until `start`. */
+/** A simulated machine that runs `etcd` under a supervisor. The service is initially stopped; call `start`. */
 export class Machine {
   readonly name: string;
   host: string;
@@ -152,7 +152,7 @@ export class Machine {
     const { disk } = this.volume;
     const bugs = bugReportingLogger((text) => this.#world.complain(`${this.name}: ${text}`));
     const write = (message: string, fields?: LogFields) => {
-      // The pending promises of a killed process still run.
+      // Ignore log lines from a killed process, whose pending promises still run.
       if (disk.isOff) return;
       bugs.info(message, fields);
       this.#world.note(`${this.name}@${this.host} ${message}`, fields);

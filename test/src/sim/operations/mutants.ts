@@ -4,7 +4,7 @@ import type { ProcessMutation } from "../process-mutation.ts";
 
 type Examination = Awaited<ReturnType<Member["doctor"]["examine"]>>;
 
-/** Returns members that neither send nor check generations, incarnations and cluster names. */
+/** Returns a mutation in which members neither send nor check generations, incarnations and cluster names. */
 export function withoutIdentities(): ProcessMutation {
   const strip = (body: Uint8Array) =>
     new TextEncoder().encode(new TextDecoder().decode(body).replace(/"(generation|clusterName)":/g, '"ignored":'));
@@ -26,7 +26,7 @@ export function withoutIdentities(): ProcessMutation {
   };
 }
 
-/** Returns members that count the vote of a holder of the witness, whatever data it has returned with. */
+/** Returns a mutation in which members count the vote of the member that holds the witness, even if it restarted with older data. */
 export function trustingHolders(): ProcessMutation {
   return {
     member: ({ cluster }) => {
@@ -35,7 +35,7 @@ export function trustingHolders(): ProcessMutation {
   };
 }
 
-/** Returns members that leave the chart's request file in place while they have a quorum. */
+/** Returns a mutation in which members do not delete the Helm chart's `recover-quorum` file although they have a quorum. */
 export function keepingRequestFiles(): ProcessMutation {
   return {
     member: ({ ports: { disk } }) => {
@@ -45,7 +45,7 @@ export function keepingRequestFiles(): ProcessMutation {
   };
 }
 
-/** Returns a `doctor` that takes a linearizable read as proof that writes commit. */
+/** Returns a mutation in which `doctor` takes a linearizable read as proof that writes commit. */
 export function judgingByReads(): ProcessMutation {
   return changingExaminations((examination) => {
     for (const link of examination.members.flatMap(({ report }) => report?.links ?? [])) link.missingEntries = 0;
@@ -53,7 +53,7 @@ export function judgingByReads(): ProcessMutation {
   });
 }
 
-/** Returns a `doctor` that reports what a single member sees, whichever endpoints it is given. */
+/** Returns a mutation in which `doctor` reports what a single member sees, whichever endpoints it is given. */
 export function askingOneMember(): ProcessMutation {
   let first: Examination | undefined;
   return changingExaminations((examination) => {
@@ -62,7 +62,7 @@ export function askingOneMember(): ProcessMutation {
   });
 }
 
-/** Returns a `doctor` that does not probe the witness. */
+/** Returns a mutation in which `doctor` does not probe the witness. */
 export function trustingTheWitness(): ProcessMutation {
   return {
     member: ({ witness }) => {
@@ -71,7 +71,7 @@ export function trustingTheWitness(): ProcessMutation {
   };
 }
 
-/** Returns members that create their archive anew where a share is not mounted. */
+/** Returns a mutation in which members create a new backup archive in the empty mount point if the share is not mounted. */
 export function withoutMountGuard(): ProcessMutation {
   return {
     ports: (ports) => {

@@ -13,7 +13,7 @@ import { backupUrl, SharedStorage, witnessUrl } from "./shared-storage.ts";
 /** The setup of the production cluster. */
 export interface Features {
   readonly size: number;
-  /** Whether members have `--join`, and not `--initial-cluster`. */
+  /** Whether members are started with `--join` instead of `--initial-cluster`. */
   readonly joins: boolean;
   readonly hasWitness: boolean;
   readonly hasBackup: boolean;
@@ -25,7 +25,7 @@ const stepsPerWrite = 10;
 const commandMsMax = 120_000;
 const text = (value: string) => new TextEncoder().encode(value);
 
-/** Ends a run at its first violation. */
+/** The error that is thrown to end a run at its first violation. */
 export class RunFailedError extends Error {}
 
 /** Returns the key of a write, which can be recognized among the bytes of a WAL. */
@@ -121,7 +121,7 @@ export class OperationsWorld extends World implements Surroundings {
     return flags;
   }
 
-  /** Returns one of the items, which must not be empty. */
+  /** Returns a random item. The array must not be empty. */
   pick<Item>(items: readonly Item[]): Item {
     return items[this.random.below(items.length)]!;
   }
@@ -147,7 +147,7 @@ export class OperationsWorld extends World implements Surroundings {
     this.print?.(`${Math.round(this.clock.nowMs())} ${message} ${fields ? JSON.stringify(fields, plain) : ""}`);
   }
 
-  /** Lets time pass, with writes, until the condition holds or the time is over. Returns whether it holds. */
+  /** Advances the clock and sends random writes until `condition` holds or `limitMs` has passed. Returns whether it holds. */
   async until(condition: () => boolean, limitMs: number): Promise<boolean> {
     for (let leftMs = limitMs; leftMs > 0 && !condition(); leftMs -= stepMs) {
       if (this.oneIn(stepsPerWrite)) this.write(this.pick(this.machines));
@@ -157,7 +157,7 @@ export class OperationsWorld extends World implements Surroundings {
     return condition();
   }
 
-  /** Lets this much time pass. */
+  /** Advances the clock by `durationMs`, and sends random writes meanwhile. */
   async pass(durationMs: number): Promise<void> {
     await this.until(() => false, durationMs);
   }
@@ -215,7 +215,7 @@ export class OperationsWorld extends World implements Surroundings {
     );
   }
 
-  /** Returns whether the cluster is whole, and its leader has released the witness if that has a vote. */
+  /** Returns whether `isWhole` is true, and the leader either uses no witness or has released it. */
   isRedundant(): boolean {
     const role = this.leaders[0]?.member?.cluster.witness?.role;
     return this.isWhole() && (role === "none" || role === "released");

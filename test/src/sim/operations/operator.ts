@@ -14,7 +14,7 @@ export interface Consultation {
 /** The actions that change nothing in the cluster. */
 const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
 
-/** Runs the commands of a diagnosis that change something, whatever their conditions. */
+/** Runs every command that a diagnosis advises, except read-only ones. Ignores any condition that the advice puts on a command. */
 export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
     // This operator runs the advised dry run as a real recovery, so the `recoverQuorum` action that follows it is skipped.

@@ -12,7 +12,7 @@ import { witnessUrl } from "./shared-storage.ts";
 import { Terminal } from "./terminal.ts";
 
 const roundsMax = 10;
-/** The time that automatic actions get before the operator looks again. */
+/** Maximum time that the operator waits for automatic repairs before running `doctor` again. */
 const roundMs = 10_000;
 
 /** Repairs production until `doctor` reports OK and all machines are voters. Reports a violation if that never happens. */
@@ -68,7 +68,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
   }
 }
 
-/** Ends a split in favour of one leader. */
+/** Resolves a split brain by replacing every member that does not follow `leader`. */
 async function chooseSide(world: OperationsWorld, leader: Machine): Promise<void> {
   world.excuses.count("manual choice between two sides");
   const losers = world.machines.filter(({ member }) => member && member.leaderId !== leader.member?.memberId);
@@ -87,7 +87,7 @@ async function chooseTimeline({ storage, excuses }: OperationsWorld, leader: Mem
   await setDefaultTimeline(own, all);
 }
 
-/** Without `--join`, a member that cannot use its data keeps exiting, or waits. */
+/** Returns whether a member must be replaced manually: it has no `--join`, and has exited or is waiting for an operator. */
 function needsReplacement({ flags, process, hasExited }: Machine): boolean {
   return !flags().some((flag) => flag.startsWith("--join=")) && (hasExited || process?.waiting !== undefined);
 }

@@ -7,7 +7,7 @@ export async function runOperationsSeeds(
   { seed: first, seeds }: { readonly seed: number; readonly seeds: number },
   print: (line: string) => void,
 ): Promise<number> {
-  // Many requests end in an error, and their stack traces are costly.
+  // Turn off stack traces for speed: many requests end in an error, and capturing each stack is costly.
   if (seeds > 1) Error.stackTraceLimit = 0;
 
   const totals: Record<string, number> = {};

@@ -40,13 +40,13 @@ export interface Launch {
   readonly log: Logger;
   /** Called when the process exits by itself, without an error if its member was removed. The caller must then call `end`. */
   onExit(error?: Error): void;
-  /** Called when the server starts again without an exit. The caller must then call `end`, and create another. */
+  /** Called when the server restarts in process. The caller must then call `end`, and create a new `ServerProcess`. */
   onRestart(): void;
 }
 
 const peerRequestTimeoutMs = 5_000;
 const starting = { status: 503, headers: {}, body: new TextEncoder().encode("the member is starting\n") };
-/** Uses the `pool` mode, because a simulated disk can make only an asynchronous fsync hang. */
+/** The WAL options. The sync mode is `pool`, because a simulated disk can make only an asynchronous fsync hang. */
 const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 
 /** A server that runs from its construction until `end`. */
@@ -76,7 +76,7 @@ export class ServerProcess {
     return this.#joining?.waiting.report;
   }
 
-  /** Returns a connection to the client port; undefined while that is closed. */
+  /** Returns a connection to the client port, or undefined while the port is closed. */
   connect(): ByteStream | undefined {
     if (!this.isListening) return undefined;
     if (this.#grpc === undefined) {

@@ -1,4 +1,4 @@
-/** The third site of the operations model: the witness's folder and the backup archive, as each machine sees them. */
+/** The file server of the operations model: the witness's folder and the backup archive, as each machine sees them. */
 import type { Clock } from "@etcd-ts/server";
 import { MemoryArchive, type MemoryObjectStore, MemoryWitnessStore, ObjectStoreError } from "@etcd-ts/server/testing";
 import type { LinkNetwork } from "./link-network.ts";
@@ -16,18 +16,18 @@ interface Client {
   readonly clock: Clock;
 }
 
-/** The stored objects, and the faults on the way to them. */
+/** The objects of the witness and the backup archive, and the outages, delays and wrong mounts that affect access to them. */
 export class SharedStorage {
   readonly archive = new MemoryArchive();
   /** The hosts whose requests fail. */
   readonly cutOff = new Set<string>();
-  /** The hosts that see a local folder, with these objects, where the archive should be mounted. */
+  /** Maps each host on which the archive is not mounted to the objects in the local folder at its mount point. */
   readonly unmounted = new Map<string, Map<string, Uint8Array>>();
   /** The duration of a request to the witness. */
   witnessLatencyMs = usualLatencyMs;
   readonly #network: LinkNetwork;
   readonly #witness = new Map<string, Uint8Array>();
-  /** The copies of the witness's folder that hosts have mounted in its place. */
+  /** Maps a host to the copy of the witness's folder that it has mounted instead of the real folder. */
   readonly #copies = new Map<string, Map<string, Uint8Array>>();
 
   constructor(network: LinkNetwork) {

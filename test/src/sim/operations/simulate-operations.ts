@@ -34,7 +34,7 @@ export async function simulateOperations(seed: number, options: OperationsOption
   world.mutation = options.mutation;
   world.print = options.print;
 
-  // Some faults take several recoveries, and so a long schedule.
+  // Every tenth seed gets a long schedule, because some failures appear only after several recoveries.
   const incidentCount = seed % 10 === 0 ? 12 : 4;
   const names = Object.keys(incidents) as IncidentName[];
   const script = options.script ?? Array.from({ length: incidentCount }, () => world.pick(names));

@@ -65,7 +65,7 @@ export class Terminal {
     return this.#site === undefined ? !network.unplugged.has(host) : network.reaches(this.#site.host, host);
   }
 
-  /** Serves only the pages of a waiting server. */
+  /** Fetches an HTTP page from a server that is waiting for an operator. Any other server refuses the connection. */
   async #fetchPage({ hostname, pathname }: URL): ReturnType<Shell["fetchPage"]> {
     const waiting = this.#world.machineAt(hostname)?.process?.waiting;
     if (waiting === undefined || !this.#reaches(hostname)) throw new Error("connection refused");
@@ -90,7 +90,7 @@ export class Terminal {
       return world.machineAt(host)?.process?.connect() ?? Promise.reject(new Error("connection refused"));
     };
 
-    // A command that needs more, such as files, fails the run with a `TypeError`.
+    // The shell is incomplete: a command that uses a missing part, such as file access, fails the run with a `TypeError`.
     const shell: Partial<Shell> = {
       words,
       env: {},

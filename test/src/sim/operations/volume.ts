@@ -1,4 +1,4 @@
-/** The data volume of a simulated machine: files, and the stores that stand for the LMDB folders among them. */
+/** The data volume of a simulated machine: its files, and in-memory stores that take the place of its LMDB databases. */
 import type { Backend, Random } from "@etcd-ts/server";
 import {
   DiskError,
@@ -18,7 +18,7 @@ export class Volume {
   /** All stores. A file in each store's folder holds its index in this list, so a store moves with its folder. */
   #stores: MemoryDisk[] = [];
   #isHung = false;
-  /** Holds the operations of a hung disk. */
+  /** A clock that serves as the queue for a hung disk's operations. They complete when `resume` advances it. */
   readonly #queue = new FakeClock();
   readonly #options: FakeDiskOptions;
 
@@ -57,7 +57,7 @@ export class Volume {
     this.#stores = this.#stores.map((store) => store.copy());
   }
 
-  /** Returns an image of the volume, as a hypervisor takes it. */
+  /** Returns a point-in-time copy of the volume, like a hypervisor's disk snapshot. */
   copy(): Volume {
     const image = new Volume(this.#options.random);
     image.disk = this.disk.copy().killProcess(image.#options);

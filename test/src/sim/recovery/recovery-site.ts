@@ -21,7 +21,7 @@ export class RecoverySite {
     this.world.print = (line) => void this.log.push(line);
   }
 
-  /** Starts a cluster that has the key `old`. `second` is undefined for a pair. */
+  /** Starts a cluster and writes the key `old`. In the result, `second` is the second follower, or undefined with two members. */
   static async start(features: Partial<Features> = {}) {
     const site = new RecoverySite(features);
     await site.startAll();
@@ -47,7 +47,7 @@ export class RecoverySite {
     for (const machine of this.world.machines) machine.stop({ isPowerCut: true });
   }
 
-  /** Cuts these machines off from the others. Without any, it heals the network. */
+  /** Cuts these machines off from the others. Call it without arguments to end the partition. */
   isolate(...machines: Machine[]): void {
     this.world.network.isolated = new Set(machines.map(({ host }) => host));
   }
@@ -95,7 +95,7 @@ export class RecoverySite {
     return this.until(() => this.log.some((line) => pattern.test(line)));
   }
 
-  /** Waits until a machine has stopped its member for this cause. */
+  /** Waits until a machine logs that it is waiting for an operator with the reason `code`, and asserts that its member is stopped. */
   async waits(machine: Machine, code: string): Promise<void> {
     await this.logged(new RegExp(`${machine.name}@\\S+ waiting for an operator .*"code":"${code}"`));
     assert.ok(machine.member === undefined);

@@ -104,7 +104,10 @@ const stores = [
   { name: "few keys", values: [bytes("a"), bytes(""), bytes("c")] },
   { name: "many keys", values: Array.from({ length: 5000 }, (_, i) => bytes(`value ${i}`)) },
   { name: "large values", values: Array.from({ length: 40 }, (_, i) => new Uint8Array(100_000 + i).fill(i)) },
-  { name: "values that together exceed a KvsBuffer", values: Array.from({ length: 18 }, (_, i) => new Uint8Array(1e6).fill(i)) },
+  {
+    name: "values that together exceed a KvsBuffer",
+    values: Array.from({ length: 18 }, (_, i) => new Uint8Array(1e6).fill(i)),
+  },
   { name: "a single value that exceeds a KvsBuffer", values: [new Uint8Array(5_000_000).fill(7), bytes("b")] },
 ];
 const requests: readonly Partial<RangeRequest>[] = [

@@ -89,4 +89,5 @@ const refusals: readonly (readonly [string, () => Promise<string>, string])[] = 
       "error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.com: no such host",
   ],
 ];
-for (const [name, run, message] of refusals) test(`clusterFromSrv() fails: ${name}`, () => assert.rejects(run(), { message }));
+for (const [name, run, message] of refusals)
+  test(`clusterFromSrv() fails: ${name}`, () => assert.rejects(run(), { message }));

@@ -71,7 +71,8 @@ const bootstraps: readonly (readonly [string, string, ReturnType<typeof local>, 
   ],
 ];
 for (const [name, text, member, error] of bootstraps)
-  test(`checkBootstrap() validates the flags: ${name}`, () => assert.equal(checkBootstrap(parsed(text), member), error));
+  test(`checkBootstrap() validates the flags: ${name}`, () =>
+    assert.equal(checkBootstrap(parsed(text), member), error));
 
 test("checkJoin() requires the member's name in the initial cluster, but does not compare its peer URLs", () => {
   assert.equal(checkJoin(parsed("a=http://a:1,b=http://b:1"), local("b", "http://other:1")), undefined);
