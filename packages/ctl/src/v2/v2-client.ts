@@ -61,6 +61,11 @@ export class V2Client {
     return this.#endpoints;
   }
 
+  /** The certificate files for requests to the members. */
+  get tls(): PageTls {
+    return this.#cluster.tls;
+  }
+
   /** Replaces the configured endpoints with those that the members advertise. Returns false if the member list has no client URLs. */
   async sync(): Promise<boolean> {
     const { status, text } = await this.ask({ path: "/members" });

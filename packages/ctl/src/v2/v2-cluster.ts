@@ -1,5 +1,5 @@
 /** The `member` and `cluster-health` commands of etcdctl for the v2 API. */
-import { ExitError } from "../ports/index.ts";
+import { ExitError, type PageTls } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { percentEncode, type V2Client } from "./v2-client.ts";
 import { type V2Command, v2Switch, v2Text } from "./v2-command.ts";
@@ -115,7 +115,7 @@ const updateCommand: V2Command = {
 const healthPauseMs = 10_000;
 
 /** Requests `/health` at each client URL of a member until one responds. Prints the result, and returns whether the member is healthy. */
-async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): Promise<boolean> {
+async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member, tls: PageTls): Promise<boolean> {
   if (clientURLs.length === 0) {
     shell.out(`member ${id} is unreachable: no available published client urls\n`);
     return false;
@@ -123,7 +123,7 @@ async function checkMember({ shell }: V2Session, { id, clientURLs }: V2Member): 
 
   for (const url of clientURLs) {
     try {
-      const { text } = await shell.fetchPage({ url: `${url}/health`, timeoutMs: healthPauseMs });
+      const { text } = await shell.fetchPage({ url: `${url}/health`, tls, timeoutMs: healthPauseMs });
       const isHealthy = String((JSON.parse(text) as { health?: unknown }).health) === "true";
       const [state, result] = isHealthy ? ["healthy", "healthy"] : ["unhealthy", "unhealthy"];
       shell.out(`member ${id} is ${state}: got ${result} result from ${url}\n`);
@@ -176,7 +176,7 @@ export const v2ClusterCommands: readonly V2Command[] = [
       const { members } = JSON.parse(response.text) as { members: readonly V2Member[] };
       for (;;) {
         let well = 0;
-        for (const member of members) if (await checkMember(session, member)) well++;
+        for (const member of members) if (await checkMember(session, member, client.tls)) well++;
         const isWhole = well === members.length;
         shell.out(`cluster is ${isWhole ? "healthy" : well === 0 ? "unavailable" : "degraded"}\n`);
 

@@ -6,6 +6,7 @@ import { bytesOf, goQuote, prefixEnd } from "../text/index.ts";
 import { errorText } from "./error-text.ts";
 import { switchFlag, textFlag } from "./flag.ts";
 import { helpTitles } from "./help-titles.ts";
+import { pageUrl } from "./page-url.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
 
@@ -174,7 +175,7 @@ function judge({ shell }: Session, statistics: LoadStatistics, rate: { perSecond
 async function residentBytes(session: Session, when: string): Promise<number> {
   const { endpoints, ...tls } = await session.cluster();
   const endpoint = endpoints[0] ?? "";
-  const url = `${/^https?:/.test(endpoint) ? "" : "http://"}${endpoint}/metrics`;
+  const url = await pageUrl(session, endpoint, "/metrics");
   const page = await session.shell.fetchPage({ url, tls }).catch((error: Error) => {
     session.shell.out(`fetch error: ${error.message}\n`);
   });

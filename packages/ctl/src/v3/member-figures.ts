@@ -1,4 +1,5 @@
 /** Reads the Prometheus metrics of the members at the endpoints. */
+import { pageUrl } from "./page-url.ts";
 import type { Session } from "./session.ts";
 
 /** The metrics that `top` shows for one member. */
@@ -18,7 +19,7 @@ export async function readMemberFigures(session: Session): Promise<MemberFigures
   const { endpoints, isInsecure: _, ...tls } = await session.cluster();
   const found = await Promise.all(
     endpoints.map(async (endpoint): Promise<MemberFigures | undefined> => {
-      const url = `${endpoint.includes("://") ? "" : "http://"}${endpoint}/metrics`;
+      const url = await pageUrl(session, endpoint, "/metrics");
       const page = await session.shell.fetchPage({ url, tls, timeoutMs: responseTimeoutMs }).catch(() => undefined);
       return page?.status === 200 ? parseFigures(endpoint, page.text) : undefined;
     }),

@@ -4,6 +4,7 @@ import { doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
 import { bytesOf } from "../../text/index.ts";
 import { type Sample, samplesOf } from "../member-figures.ts";
+import { pageUrl } from "../page-url.ts";
 import type { Session } from "../session.ts";
 import type { Reached } from "./contacts.ts";
 
@@ -119,10 +120,8 @@ export async function timedPage(
 ) {
   const { shell, timeoutMs } = session;
   const tls = await session.cluster();
-  const isSecure = tls.cert !== "" || tls.cacert !== "" || tls.insecureSkipVerify || !tls.isInsecure;
-  const scheme = endpoint.includes("://") ? "" : isSecure ? "https://" : "http://";
+  const url = await pageUrl(session, endpoint, path);
   const sentMs = shell.nowMs();
-  const url = `${scheme}${endpoint.replace(/\/$/, "")}${path}`;
   const page = await shell.fetchPage({ url, tls, timeoutMs }).catch(() => undefined);
   const dateMs = Date.parse(page?.headers["date"] ?? "");
   const clock = Number.isNaN(dateMs) ? undefined : { minMs: dateMs - shell.nowMs(), maxMs: dateMs + 1_000 - sentMs };
