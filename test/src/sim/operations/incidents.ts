@@ -28,7 +28,7 @@ const lostLog: Excuse = {
 const refusedClone: Excuse = {
   name: "exit of a clone",
   errorClass: Error,
-  message: /is a copy|missing from --initial-advertise-peer-urls/,
+  message: /is a copy|is running under the name|missing from --initial-advertise-peer-urls/,
 };
 
 /** A member that returns after its clone has taken its place lacks the clone's entries, or finds the clone running. */

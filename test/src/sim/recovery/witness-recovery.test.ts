@@ -210,3 +210,19 @@ test("a recovery request is canceled if the backup has gained writes since its r
   await site.startAll();
   assert.ok(site.has(follower, "new"));
 });
+
+test("a reverted witness holder advises a dry run of a recovery, and to rejoin only once there is a leader", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+  follower.stop();
+  await site.put(leader, "new");
+  const image = leader.volume.copy();
+  await site.pass(12_000);
+
+  leader.replaceVolume(image);
+  await site.waits(leader, "reverted-holder");
+  assert.equal(leader.process?.waiting?.command, "etcdutl recover-quorum --data-dir /data --dry-run");
+
+  await site.recover(follower);
+  await site.startAlone(follower);
+  await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
+});

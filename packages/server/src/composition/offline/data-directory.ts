@@ -82,7 +82,8 @@ async function retryWhileLocked<T>(timeoutMs: number, attempt: () => Promise<T>)
     } catch (error) {
       const isLocked = error instanceof DiskError && error.code === diskErrorCodes.locked;
       if (!isLocked) throw error;
-      if (clock.nowMs() >= endMs) throw new Error("timeout: another process uses the data directory");
+      if (clock.nowMs() >= endMs)
+        throw new Error("timeout: another process uses the data directory; stop its member first");
       await waitMs(clock, lockPauseMs);
     }
   }

@@ -54,10 +54,11 @@ import {
 } from "./protocol.ts";
 import {
   awaitDecision,
+  type DecisionWait,
   endQuarantine,
+  etcdutlCommand,
   type Quarantine,
   QuarantineError,
-  rejoinCommand,
   writeQuarantine,
 } from "./quarantine.ts";
 import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
@@ -294,11 +295,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** Waits for the operator's decision if the data is quarantined, and carries it out. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
-    const command = rejoinCommand(absoluteDataDir);
+    const { dataDir, join } = this.#options;
     const decided = await awaitDecision(this.#ports, {
       dataDir,
-      command,
+      nextStep: (quarantine) => this.#nextStep(quarantine),
       canJoin: join !== undefined,
       waiting: this.waiting,
     });
@@ -310,6 +310,17 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     assert(decided.decision === "keepData", "only a decision ends a quarantine");
     await this.#identity.overrule(decided);
     await endQuarantine(this.#ports.disk, dataDir);
+  }
+
+  /** A reverted holder of the witness has no cluster to join before a quorum recovery, and may have the best data for one. */
+  async #nextStep({ code, loses }: Quarantine): ReturnType<DecisionWait["nextStep"]> {
+    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
+    const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
+    if (code !== "reverted-holder" || join === undefined) return rejoin;
+
+    const peers = await this.#survey({}, join.urls);
+    if (peers.some(({ status }) => status?.isLeader)) return rejoin;
+    return { command: `${etcdutlCommand("recover-quorum", absoluteDataDir)} --dry-run`, loses: "" };
   }
 
   async #setAside(label: string, reason: string): Promise<void> {

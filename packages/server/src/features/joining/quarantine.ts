@@ -32,6 +32,16 @@ export class QuarantineError extends Error {
   }
 }
 
+/** The data directory whose decision a server waits for, and how it reports the wait. */
+export interface DecisionWait {
+  readonly dataDir: string;
+  /** Whether the server has `--join`. */
+  readonly canJoin: boolean;
+  readonly waiting: Waiting;
+  /** Resolves with the command that the operator should run now, and what it loses. It is called at every poll. */
+  nextStep(quarantine: Quarantine): Promise<Pick<WaitingReport, "command" | "loses">>;
+}
+
 const pollMs = 1_000;
 
 /** Returns the quarantine of a data directory, if it has one. A malformed file also counts as a quarantine. */
@@ -88,7 +98,7 @@ export async function requestRejoin(
 /** Waits without a limit for the operator's decision. Returns the decided quarantine, or undefined if there is no quarantine. */
 export async function awaitDecision(
   { disk, clock }: Pick<MemberPorts, "disk" | "clock">,
-  { dataDir, command, canJoin, waiting }: { dataDir: string; command: string; canJoin: boolean; waiting: Waiting },
+  { dataDir, nextStep, canJoin, waiting }: DecisionWait,
 ): Promise<Quarantine | undefined> {
   for (; ; await waitMs(clock, pollMs)) {
     const quarantine = await readQuarantine(disk, dataDir);
@@ -100,16 +110,15 @@ export async function awaitDecision(
       return quarantine;
     }
 
-    const { code, loses } = quarantine;
     const reason = canJoin ? quarantine.reason : `${quarantine.reason}; to rejoin, also restart it with --join`;
-    await waiting.set({ code, reason, loses, command });
+    await waiting.set({ code: quarantine.code, reason, ...(await nextStep(quarantine)) });
   }
 }
 
-/** Returns the shell command that makes a quarantined member join as a new one. */
-export function rejoinCommand(dataDir: string): string {
+/** Returns the shell command that runs a subcommand of `etcdutl` on a data directory. */
+export function etcdutlCommand(subcommand: string, dataDir: string): string {
   const quoted = /^[\w./-]+$/.test(dataDir) ? dataDir : `'${dataDir.replaceAll("'", "'\\''")}'`;
-  return `etcdutl rejoin --data-dir ${quoted}`;
+  return `etcdutl ${subcommand} --data-dir ${quoted}`;
 }
 
 async function readDecision(disk: Disk, dataDir: string): Promise<Quarantine["decision"]> {
