@@ -69,7 +69,7 @@ export class LeaseKeeper implements LeaseKeeping {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
   readonly #held = new Map<bigint, Held>();
-  /** The leases that keep the process alive: those that are renewed, and released ones whose signal is in use. */
+  /** The leases that keep Node from exiting: those being renewed, and those whose `signal` must still abort when they expire. */
   readonly #active = new Set<Lease>();
   readonly #observed = new WeakSet<Lease>();
   /** The leases that closing the client revokes: those from `grantSession`, and those whose revocation is in flight. */

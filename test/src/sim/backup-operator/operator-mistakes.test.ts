@@ -42,7 +42,7 @@ async function fixture(size = 1) {
   return { world, production, idle, write, act, standings };
 }
 
-test("the timeline of a restore drill stays a side branch while production is idle, and after production is killed", async () => {
+test("a restore defaults to production's timeline, not a restore drill's, even if production is idle or was killed", async () => {
   const { world, production, write, act, standings } = await fixture();
   const drill = await act("drill");
   await write(drill);

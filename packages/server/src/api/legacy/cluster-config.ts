@@ -1,6 +1,6 @@
 /**
- * The cluster configuration of 0.4, stored in a key below `_etcd`: the number of active machines, and the delay before
- * an absent one is replaced. Values below the minimum are raised to it.
+ * The cluster configuration of etcd 0.4 (`activeSize`, `removeDelay` and `syncInterval`), stored as JSON in a key under `_etcd`.
+ * Each setting has a minimum, to which lower values are raised.
  */
 import { Request } from "@etcd-ts/proto";
 import { clusterConfigPath } from "../../state/v2/index.ts";

@@ -123,7 +123,7 @@ test("a watch from revision 0 gets all events after its creation, and one from 1
   assert.deepEqual([told(0), told(1)], [[3], [2, 3]]);
 });
 
-test("a stream's send() callback may close that stream or another one, as the memory limit does, and no watcher is left behind", () => {
+test("no watcher leaks when a stream's send() callback closes that stream or another one", () => {
   const store = new WatchFixture();
   const closesOnSend = (client: WatchClient, closed: WatchClient) => {
     client.send = () => {
