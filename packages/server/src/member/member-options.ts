@@ -67,8 +67,6 @@ export interface AutopilotSettings {
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
   readonly keepsWholeLog: boolean;
-  /** Whether the survivor advertises other peer URLs than its recorded ones. Default: false. */
-  readonly hasMoved?: boolean;
 }
 
 /** The settings of a member. Names and defaults follow etcd's flags. */

@@ -17,6 +17,7 @@ import {
 } from "../../member/index.ts";
 import type { PeerGuard, PeerResponse } from "../../ports/index.ts";
 import {
+  addressHash,
   compareLineage,
   formatLineage,
   type Generation,
@@ -151,7 +152,7 @@ export class GenerationGuard implements PeerGuard {
    * both copies have continued one term, so their different entries have equal indexes and terms.
    */
   #hasOtherSurvivor(
-    { memberId }: Member,
+    { memberId, options }: Member,
     { history, peerId, theirs }: { history: OwnHistory; peerId: bigint; theirs: readonly Generation[] },
   ): boolean {
     const ours = generationsOf(history);
@@ -160,7 +161,8 @@ export class GenerationGuard implements PeerGuard {
     if (own === undefined) return generationsBeyond(ours, theirs).some(({ survivorId }) => survivorId === peerId);
 
     // A recovery drill on a copy at another address must not stop the original.
-    if (!own.hasMoved) this.#quarantine(otherCopyRecovered(history, missed));
+    if (own.survivorAddress === addressHash(options.advertisePeerUrls))
+      this.#quarantine(otherCopyRecovered(history, missed));
     return true;
   }
 

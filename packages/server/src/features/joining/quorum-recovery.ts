@@ -201,7 +201,7 @@ export class QuorumRecovery {
 
     const { loss, isFenceDue } = clearance;
     const keepsWholeLog = recovery.request !== undefined || loss === "none";
-    this.#terms = { id, loss, keepsWholeLog, hasMoved: recovery.hasMoved };
+    this.#terms = { id, loss, keepsWholeLog };
     this.#unfenced = isFenceDue ? recovery.survivor : undefined;
     return undefined;
   }

@@ -26,6 +26,7 @@ import { ended } from "../../lib/ended.ts";
 import type { Logger } from "../../ports/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
 import {
+  addressHash,
   compareIds,
   encodeConfigChangeContext,
   encodeMember,
@@ -47,7 +48,7 @@ export interface ForcedStart {
   /** Whether the store records a witness. */
   readonly hasWitness?: boolean;
   readonly appliedIndex: number;
-  /** This member's peer URLs; used only if the log does not contain the member. */
+  /** This member's advertised peer URLs. */
   readonly peerUrls: readonly string[];
   readonly log: Logger;
 }
@@ -138,13 +139,14 @@ function committedGroup(start: ForcedStart): CommittedGroup {
 
 function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
   const { raftLog, identity } = start.storage;
-  const { id, loss, hasMoved = false } = start.terms;
+  const { id, loss } = start.terms;
   const term = raftLog.term(index);
   assert(typeof term === "number", "the branch point is in the log");
   assert(loss !== "none" || index === raftLog.lastIndex(), "a recovery without loss keeps the whole log");
 
   const commit = Math.min(knownCommit(start), index);
-  return generationConfChange({ id, index, term, commit, loss, survivorId: identity.memberId, hasMoved });
+  const origin = { survivorId: identity.memberId, survivorAddress: addressHash(start.peerUrls) };
+  return generationConfChange({ id, index, term, commit, loss, ...origin });
 }
 
 function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {

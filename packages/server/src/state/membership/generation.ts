@@ -5,7 +5,7 @@
  * `members_removed` under the generation's ID, so those releases treat it as a removed member, and every restore discards it.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
-import { formatId, parseId } from "./ids.ts";
+import { computeMemberId, formatId, parseId } from "./ids.ts";
 
 /**
  * Whether a forced recovery may have lost committed writes. `none`: no, the surviving member was part of every commit quorum.
@@ -24,12 +24,12 @@ export interface Generation {
   readonly loss: GenerationLoss;
   /** The ID of the member on whose data the recovery ran. */
   readonly survivorId: bigint;
-  /** Whether the survivor ran at other peer URLs than before, as a copy does in a recovery drill. */
-  readonly hasMoved: boolean;
+  /** The `addressHash` of the peer URLs at which it ran. In a recovery drill on a copy, they are not the original's. */
+  readonly survivorAddress: bigint;
 }
 
 const pattern =
-  /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})(\.moved)?$/;
+  /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})\.([0-9a-f]{1,16})$/;
 const contextPattern = /^\{"generation":"([^"]*)"\}$/;
 /** The text that stands for the empty list of generations, in a cluster that never had a forced recovery. */
 const initial = "initial";
@@ -37,17 +37,22 @@ const initial = "initial";
 const exchangedMax = 32;
 
 /** Returns the text of a generation, as it is stored and sent. */
-export function formatGeneration({ id, index, term, commit, loss, survivorId, hasMoved }: Generation): string {
-  return [formatId(id), index, term, commit, loss, formatId(survivorId), ...(hasMoved ? ["moved"] : [])].join(".");
+export function formatGeneration({ id, index, term, commit, loss, survivorId, survivorAddress }: Generation): string {
+  return [formatId(id), index, term, commit, loss, formatId(survivorId), formatId(survivorAddress)].join(".");
+}
+
+/** Returns a hash that identifies a set of peer URLs. */
+export function addressHash(peerUrls: readonly string[]): bigint {
+  return computeMemberId(peerUrls, { token: "" });
 }
 
 /** Parses the output of `formatGeneration`. Returns undefined for any other text. */
 export function parseGeneration(text: string): Generation | undefined {
-  const [, id, index, term, commit, loss, survivor, moved] = pattern.exec(text) ?? [];
-  if (id === undefined || survivor === undefined) return undefined;
+  const [, id, index, term, commit, loss, survivor, address] = pattern.exec(text) ?? [];
+  if (id === undefined || survivor === undefined || address === undefined) return undefined;
 
   const branch = { index: Number(index), term: Number(term), commit: Number(commit) };
-  const origin = { survivorId: parseId(survivor)!, hasMoved: moved !== undefined };
+  const origin = { survivorId: parseId(survivor)!, survivorAddress: parseId(address)! };
   return { id: parseId(id)!, ...branch, loss: loss as GenerationLoss, ...origin };
 }
 

@@ -1,4 +1,5 @@
 export {
+  addressHash,
   compareLineage,
   decodeGenerationChange,
   formatGeneration,
