@@ -47,6 +47,8 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     machine.crash();
   }
 
+  for (const machine of machines) extendJoinList(world, machine);
+
   if (findings.includes("the member whose history you keep")) {
     excuses.count("manual choice between two sides");
     return recoverOn(world, world.pick(machines));
@@ -66,6 +68,17 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     excuses.count("manual replacement of a member without --join");
     await replaceMember(world, { machine, leader });
   }
+}
+
+/** Restarts a moved member that waits, with the URLs in `--join` that its message asks for. */
+function extendJoinList({ excuses }: OperationsWorld, machine: Machine): void {
+  const urls = /add (\S+) to --join/.exec(machine.process?.waiting?.reason ?? "")?.[1];
+  if (urls === undefined) return;
+
+  excuses.count("manual restart with the old addresses in --join");
+  const { flags } = machine;
+  machine.flags = () => flags().map((flag) => (flag.startsWith("--join=") ? `${flag},${urls}` : flag));
+  machine.crash();
 }
 
 /** Resolves a split brain by replacing every member that does not follow `leader`. */
