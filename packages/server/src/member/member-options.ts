@@ -161,5 +161,6 @@ export function memberPaths(options: Pick<MemberOptions, "dataDir" | "walDir">) 
     wal: options.walDir ?? `${member}/wal`,
     snapshots: `${member}/snap`,
     store: `${member}/store`,
+    quarantine: `${member}/quarantine.json`,
   } as const;
 }

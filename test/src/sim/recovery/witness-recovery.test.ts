@@ -198,6 +198,17 @@ for (const [code, hasLaterWrite] of [
   });
 }
 
+test("a recovery on a member that waits for an operator never promises to lose nothing", async () => {
+  const { site, leader } = await RecoverySite.start({ size: 1 });
+  leader.stop();
+  assert.equal((await site.recover(leader, { isDryRun: true })).plan?.loss, "none");
+
+  leader.volume.disk.place("/data/member/quarantine.json", new TextEncoder().encode('{"code":"generation"}'));
+  const { plan } = await site.recover(leader, { isDryRun: true });
+  assert.equal(plan?.loss, "possible");
+  assert.match(plan.lines.join(" "), /may have gone on with another history/);
+});
+
 test("a recovery request is canceled if the backup has gained writes since its report", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   assert.equal((await site.recover(follower)).plan?.loss, "possible");

@@ -153,7 +153,7 @@ function lossOf(action: Action): string {
     case "compact":
       return `the history before revision ${action.revision}, but no current value`;
     case "removeMember":
-      return "this member and its copy of the data, but no committed write";
+      return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
       return "every write that only the other members have";
     case "reported":

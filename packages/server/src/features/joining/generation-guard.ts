@@ -190,8 +190,9 @@ function leftBehind(reason: string): Quarantine {
   return {
     code: "generation",
     reason:
-      `${reason}; to keep this member's history instead, stop the recovered members and move their data directories away, ` +
-      "then add --keep-data to the command if the waiting members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
+      `${reason}; save its keys with etcdutl export, then give up its history with etcdutl rejoin; or to keep that history, ` +
+      "stop the recovered members and move their data directories away, then run etcdutl rejoin --keep-data if the waiting " +
+      "members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
     loses: "this member's writes after that index, which are set aside in its data directory",
     mayKeepData: true,
   };

@@ -131,6 +131,8 @@ async function removeDecision(disk: Disk, dataDir: string): Promise<void> {
   await disk.syncDirectory(memberPaths({ dataDir, walDir: undefined }).member);
 }
 
-function pathOf(dataDir: string, extension = "json"): string {
-  return `${memberPaths({ dataDir, walDir: undefined }).member}/quarantine.${extension}`;
+/** Returns the path of the quarantine's file, or of the file of a decision. */
+function pathOf(dataDir: string, decision?: Quarantine["decision"]): string {
+  const { member, quarantine } = memberPaths({ dataDir, walDir: undefined });
+  return decision === undefined ? quarantine : `${member}/quarantine.${decision}`;
 }

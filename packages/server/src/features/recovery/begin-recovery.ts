@@ -53,7 +53,9 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
   if (isWorse && !acceptsLoss)
-    return { refusal: "it can now lose more writes than when it was requested: run etcdutl recover-quorum again" };
+    return {
+      refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
+    };
 
   const mayFence = evidence !== undefined && !evidence.isCopy;
   const fenced = mayFence ? await withWitness(ports, survivor, (access) => access.fence(evidence)) : undefined;

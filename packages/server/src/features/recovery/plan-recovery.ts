@@ -54,7 +54,9 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     `Removes: ${others.join(", ") || "no member"}.`,
     `Loses: ${lossTexts[loss]}`,
   ];
-  if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
+  if (survivor.isQuarantined)
+    lines.push("This member waits for an operator, so its cluster may have gone on with another history.");
+  else if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
   if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness)}`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
@@ -66,7 +68,7 @@ function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan
   if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
-  if (!survivor.isInEveryMajority || witness?.isCopy === true) return "possible";
+  if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
   // A leader commits with the earlier voters until it has applied their change. Only the start of a witness epoch proves it was applied.
   const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;

@@ -34,6 +34,8 @@ export interface Survivor extends Identity, Directories {
   readonly witness: Membership["witness"];
   /** Whether the log is intact, no membership change is pending, and every majority of the voters includes this member. */
   readonly isInEveryMajority: boolean;
+  /** Whether the member waits for an operator, which means that its data may not be its cluster's latest. */
+  readonly isQuarantined: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
 }
@@ -55,12 +57,13 @@ export async function readSurvivor(
   raftLog.setHardState(hardState);
   if (entries.length > 0) raftLog.append(entries);
 
+  const isQuarantined = (await disk.stat(paths.quarantine)) !== undefined;
   const backend = ports.openBackend(paths.store);
   try {
     const end = followLog(backend, { raftLog, memberId });
     const { timeline } = readTimelineRecord(V2Store.open({ backend }));
     const isInEveryMajority = end.isInEveryMajority && !isEndLost;
-    return { ...end, dataDir, walDir, memberId, clusterId, timeline, isInEveryMajority };
+    return { ...end, dataDir, walDir, memberId, clusterId, timeline, isInEveryMajority, isQuarantined };
   } finally {
     await backend.close();
   }
