@@ -126,7 +126,14 @@ export class ServerProcess {
     const stopWatching = leaders.onMissing(() => {
       this.isListening ||= isolation.begin();
     });
-    await member.published();
+    try {
+      await member.published();
+    } catch (error) {
+      // A shutdown before the member has found a leader is not a failure. `onFatal` reports real ones.
+      if (member.lifetime.isOver && member.lifetime.failure === undefined) return;
+      throw error;
+    }
+
     stopWatching();
     isolation.end();
     this.isListening = true;
