@@ -118,7 +118,7 @@ test("a member without --join that returns as a cluster of its own stops when it
 });
 
 /** Returns a cluster whose stopped leader alone has the key `new`, in a term that the reverted follower has forgotten. */
-async function clusterWithForgottenTerm() {
+async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
   const cluster = await RecoverySite.start({ joins: false });
   const { site, leader, follower, second } = cluster;
   site.stopAll();
@@ -126,7 +126,7 @@ async function clusterWithForgottenTerm() {
 
   for (const machine of [leader, follower]) machine.start();
   await site.until(() => site.world.leaders.length === 1);
-  await site.put(leader, "new");
+  for (let count = 0; count < writeCount; count++) await site.put(leader, "new");
   const { term } = leader.member!;
   site.stopAll();
 
@@ -160,4 +160,13 @@ test("a member with entries from the first of two leaders of one term waits once
 
   for (let count = 0; count < 5; count++) await site.put(follower, "other");
   await site.waits(leader, "diverged");
+});
+
+test("a member from the first of two leaders of one term waits although it has more commits, and has compacted the term's start", async () => {
+  const { site, leader, follower } = await clusterWithForgottenTerm({ writeCount: 60 });
+  await site.put(follower, "other");
+
+  leader.start();
+  await site.waits(leader, "diverged");
+  await site.put(follower, "last");
 });

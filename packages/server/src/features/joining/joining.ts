@@ -65,6 +65,7 @@ import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarant
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath } from "./recovery-peers.ts";
 import { Registrar } from "./registrar.ts";
+import { readTermSamples } from "./term-samples.ts";
 import { Waiting } from "./waiting.ts";
 
 /** The settings of a member, with those of joining. */
@@ -125,12 +126,13 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#callers = new Callers(ports.clock);
     this.#start = async (memberPorts, memberOptions, callbacks) => {
       const onStoreOpened = this.#loaded.bind(this);
+      const storedSamples = await readTermSamples(ports.disk, options);
       const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>
           start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened, onStoreOpened }),
         ),
       );
-      this.#guardLog(member);
+      this.#guardLog(member, storedSamples);
       return member;
     };
     this.#ports = ports;
@@ -226,12 +228,18 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   /** Adds the `LogGuard`. It must be the last guard, so that it sees only peers whose identity has been accepted. */
-  #guardLog(member: Member): void {
+  #guardLog(member: Member, storedSamples: string): void {
     const { raftLog } = this.#generation;
     assert(raftLog !== undefined && member.cluster instanceof MemberCluster, "a member that was started runs Raft");
 
     const isNew = this.#firstStart !== undefined;
-    const guard = new LogGuard({ member, raftLog, isNew, quarantine: (quarantine) => this.restart(quarantine) });
+    const guard = new LogGuard({
+      member,
+      raftLog,
+      isNew,
+      storedSamples,
+      quarantine: (quarantine) => this.restart(quarantine),
+    });
     this.#guards.push(guard);
     member.cluster.filterMessages(guard);
   }

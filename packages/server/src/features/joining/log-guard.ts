@@ -15,13 +15,12 @@ import type { Member, MessageFilter } from "../../member/index.ts";
 import type { LinkHeaders, PeerGuard } from "../../ports/index.ts";
 import { formatId, formatLineage } from "../../state/membership/index.ts";
 import {
+  areInConflict,
   contradicts,
   type EntrySample,
   formatSamples,
   parseSamples,
   sampleOf,
-  samplesMax,
-  samplesUpTo,
 } from "./entry-samples.ts";
 import { generationHeader } from "./generation-guard.ts";
 import {
@@ -37,9 +36,12 @@ import {
 } from "./log-summary.ts";
 import type { Quarantine } from "./quarantine.ts";
 import { divergedQuarantine } from "./quarantine-causes.ts";
+import { TermSamples } from "./term-samples.ts";
 
 const header = "x-etcd-log";
 const samplesHeader = "x-etcd-log-samples";
+/** Present if the sender has a leader. */
+const leaderHeader = "x-etcd-log-leader";
 
 /** How many election timeouts a starting member waits for voters that have neither connected nor refused a connection. */
 const listeningTimeouts = 0.5;
@@ -52,6 +54,8 @@ export interface LogGuardParts {
   readonly raftLog: MemoryStorage;
   /** Whether the member has got its ID in this start, and so cannot have forgotten anything. */
   readonly isNew: boolean;
+  /** The result of `readTermSamples`. */
+  readonly storedSamples: string;
   quarantine(quarantine: Quarantine): void;
 }
 
@@ -74,8 +78,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #forcedIndex: number;
   #commit: Position;
   #termStarts: readonly Position[];
-  /** The samples of the first two committed entries of each recent term, oldest first. */
-  #samples: readonly EntrySample[];
+  readonly #samples: TermSamples;
   #loggedIndex = 0;
 
   constructor(parts: LogGuardParts) {
@@ -88,16 +91,18 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const stored = Math.max(raftLog.initialState().hardState.commit, member.appliedIndex, raftLog.firstIndex() - 1);
     this.#commit = positionAt(raftLog, Math.min(stored, raftLog.lastIndex()));
     this.#termStarts = termStartsUpTo(raftLog, this.#commit.index);
-    this.#samples = samplesUpTo(raftLog, this.#commit.index);
+    this.#samples = new TermSamples(member, { raftLog, commit: this.#commit, stored: parts.storedSamples });
     member.events.entriesApplied.subscribe((entries) => this.#follow(entries));
   }
 
   headers(): Record<string, string> {
-    if (this.#parts.member.appliedIndex < this.#forcedIndex) return {};
+    const { appliedIndex, leaderId } = this.#parts.member;
+    if (appliedIndex < this.#forcedIndex) return {};
 
     return {
       [header]: formatLogSummary({ end: this.#end(), commit: this.#commit, termStarts: this.#termStarts }),
-      [samplesHeader]: formatSamples(this.#samples),
+      [samplesHeader]: formatSamples(this.#samples.all),
+      ...(leaderId !== 0n && { [leaderHeader]: formatId(leaderId) }),
     };
   }
 
@@ -113,7 +118,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     }
 
     this.#peers.set(peerId, { firstEnd: this.#peers.get(peerId)?.firstEnd ?? summary.end, commit: summary.commit });
-    return this.#checkHistory(peerId, summary) ?? this.#checkSamples(peerId, { summary, text: headers[samplesHeader] });
+    return this.#checkHistory(peerId, summary) ?? this.#checkSamples(peerId, summary, headers);
   }
 
   /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
@@ -176,15 +181,18 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return "the two members have committed different entries";
   }
 
-  /** Of two members with entries from different leaders of one term, the one that has committed less stops. */
-  #checkSamples(
-    peerId: bigint,
-    { summary, text }: { summary: LogSummary; text: string | undefined },
-  ): string | undefined {
-    const conflict = parseSamples(text).find((sample) => contradicts(this.#parts.raftLog, sample));
+  /** Of two members with entries from different leaders of one term, the one without a leader stops, or else the one with fewer commits. */
+  #checkSamples(peerId: bigint, summary: LogSummary, headers: LinkHeaders): string | undefined {
+    const { member, raftLog } = this.#parts;
+    const isForeign = (sample: EntrySample) =>
+      contradicts(raftLog, sample) || this.#samples.all.some((own) => areInConflict(own, sample));
+    const conflict = parseSamples(headers[samplesHeader]).find(isForeign);
     if (conflict === undefined) return undefined;
 
-    if (isBehind(this.#commit, summary.commit)) this.#stopAsDiverged(peerId, conflict);
+    const hasLeader = member.leaderId !== 0n;
+    const hasPeerLeader = headers[leaderHeader] !== undefined;
+    const mustStop = hasLeader === hasPeerLeader ? isBehind(this.#commit, summary.commit) : hasPeerLeader;
+    if (mustStop) this.#stopAsDiverged(peerId, conflict);
     return "the two members have entries from different leaders of one term";
   }
 
@@ -220,19 +228,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
       const starts = entries.filter(isStart).map(({ index, term }) => ({ index, term }));
       this.#termStarts = [...starts.reverse(), ...this.#termStarts].slice(0, termStartsMax);
     }
-    this.#sample(entries);
+    this.#samples.follow(entries);
     this.#commit = { index: last.index, term: last.term };
-  }
-
-  /** Keeps the samples of those newly committed entries that are the first or second of a recent term. */
-  #sample(entries: readonly Entry[]): void {
-    const newestStart = this.#termStarts[0]?.index ?? 0;
-    if (this.#commit.index > newestStart) return;
-
-    const isSampled = ({ index }: Entry) =>
-      index > this.#commit.index &&
-      this.#termStarts.some((start) => index === start.index || index === start.index + 1);
-    this.#samples = [...this.#samples, ...entries.filter(isSampled).map(sampleOf)].slice(-samplesMax);
   }
 
   #end(): Position {
