@@ -54,7 +54,7 @@ export interface LogGuardParts {
   readonly raftLog: MemoryStorage;
   /** Whether the member has got its ID in this start, and so cannot have forgotten anything. */
   readonly isNew: boolean;
-  /** The result of `readTermSamples`. */
+  /** The stored samples, as `readTermSamples` has returned them. */
   readonly storedSamples: string;
   quarantine(quarantine: Quarantine): void;
 }

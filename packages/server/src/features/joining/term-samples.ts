@@ -13,7 +13,7 @@ export interface SampledLog {
   readonly raftLog: MemoryStorage;
   /** The last entry that is known to be committed. */
   readonly commit: Position;
-  /** The result of `readTermSamples`. */
+  /** The stored samples, as `readTermSamples` has returned them. */
   readonly stored: string;
 }
 
@@ -24,7 +24,7 @@ export async function readTermSamples(disk: Disk, options: MemberOptions): Promi
 
 /** Samples the first two committed entries of each term, and stores them in the background. */
 export class TermSamples {
-  /** The samples, oldest first. */
+  /** The samples of the recent terms, oldest first. */
   all: readonly EntrySample[];
   readonly #member: Member;
   #last: Position;
@@ -44,7 +44,7 @@ export class TermSamples {
     this.#save();
   }
 
-  /** Takes the next applied entries. */
+  /** Samples the next applied entries, if they begin a term. */
   follow(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined || last.index <= this.#last.index) return;
