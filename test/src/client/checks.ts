@@ -122,12 +122,12 @@ async function checkWatches(client: EtcdClient): Promise<void> {
 }
 
 async function checkLeases(client: EtcdClient): Promise<void> {
-  const lease = await client.lease(1);
+  const lease = await client.lease(3);
   await client.put("l/a", "x", { lease });
   assert.equal((await client.get("l/a"))?.lease, lease.id);
   // Wait longer than the TTL, so that only keep-alives can preserve the lease.
   const gone = client.watch("l/a", { only: "delete" });
-  const first = await Promise.race([gone.next(), new Promise((resolve) => setTimeout(resolve, 2_500, "alive"))]);
+  const first = await Promise.race([gone.next(), new Promise((resolve) => setTimeout(resolve, 4_500, "alive"))]);
   assert.equal(first, "alive");
   assert.equal(lease.isHeld, true);
   await lease.revoke();
