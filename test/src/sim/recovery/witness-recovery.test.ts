@@ -237,3 +237,17 @@ test("a reverted witness holder advises a dry run of a recovery, and to rejoin o
   await site.startAlone(follower);
   await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
 });
+
+test("a member that a recovery has left behind advises to rejoin only while the recovered cluster has a leader", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+  follower.stop();
+  await site.put(leader, "new");
+  leader.stop();
+  await site.recover(follower);
+  await site.startAlone(follower);
+
+  leader.start();
+  await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
+  follower.stop();
+  await site.until(() => leader.process?.waiting?.command === "etcdutl recover-quorum --data-dir /data --dry-run");
+});

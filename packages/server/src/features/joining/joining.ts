@@ -320,11 +320,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     await endQuarantine(this.#ports.disk, dataDir);
   }
 
-  /** A reverted holder of the witness has no cluster to join before a quorum recovery, and may have the best data for one. */
+  /** Without a leader there is no cluster to join, and data that a recovery or a revert has left behind may be the best for a recovery. */
   async #nextStep({ code, loses }: Quarantine): ReturnType<DecisionWait["nextStep"]> {
     const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
     const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
-    if (code !== "reverted-holder" || join === undefined) return rejoin;
+    const mayBeBestData = code === "reverted-holder" || code === "generation";
+    if (!mayBeBestData || join === undefined) return rejoin;
 
     const peers = await this.#survey({}, join.urls);
     if (peers.some(({ status }) => status?.isLeader)) return rejoin;
