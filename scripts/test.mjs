@@ -12,11 +12,11 @@ import { relative, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { build, install, root, run, seeded, sourceOf, testFiles, testFolders } from "./setup.mjs";
 import { allKinds, kindOf, quickKinds } from "./test-kinds.mjs";
+import { testTimeoutMs } from "./test-watchdog.mjs";
 import { groupUnitTests } from "./unit-groups.mjs";
 
 const usage = `usage: npm test -- [--all] [--kind ${allKinds.join("|")}] [--verbose] [--list] [NAME…]
 See test/README.md.`;
-const timeoutMs = 15 * 60_000;
 
 function refuse(message) {
   console.error(message);
@@ -63,8 +63,10 @@ function runFiles(files, { verbose }) {
   console.log(`running ${files.length} test ${files.length === 1 ? "file" : "files"} on Node ${process.version}`);
   run(process.execPath, [
     ...seeded,
+    "--import",
+    new URL("test-watchdog.mjs", import.meta.url).href,
     "--test",
-    `--test-timeout=${timeoutMs}`,
+    `--test-timeout=${testTimeoutMs}`,
     // Node's default leaves one core unused: with two, the files would run one by one.
     `--test-concurrency=${availableParallelism()}`,
     ...reporters.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),

@@ -42,9 +42,14 @@ export function bytesOf(size: number): Uint8Array {
   return new Uint8Array(Buffer.alloc(size, "0123456789abcdefg"));
 }
 
-/** Resolves in the first event loop turn in which the condition holds. */
+/** Resolves in the first event loop turn in which the condition holds, and rejects if that takes more than a minute. */
 export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await nextTurn();
+  const deadlineMs = performance.now() + 60_000;
+
+  while (!condition()) {
+    if (performance.now() > deadlineMs) throw new Error(`timed out while waiting for ${condition}`);
+    await nextTurn();
+  }
 }
 
 /** Runs an I/O thread's program on the current thread, so that it can be tested on every Node release. */

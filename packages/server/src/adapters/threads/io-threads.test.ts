@@ -77,12 +77,18 @@ testBoth(
     await call(bytesOf(3 * mebibyte));
     await until(() => seen.codes.length === 1);
     assert.deepEqual([seen.codes, seen.unary], [[GrpcCode.resourceExhausted], []]);
-    const result = call(bytesOf(1), { timeoutMs: 20 });
+
+    // On a busy machine, a short deadline can pass before the request has arrived. Each further call gets twice the time.
+    for (let timeoutMs = 20; seen.unary.length === 0; timeoutMs *= 2) {
+      seen.codes.length = 0;
+      assert.equal((await call(bytesOf(1), { timeoutMs })).ok, false);
+      await until(() => seen.codes.length > 0);
+    }
+
     const late = await next(seen.unary);
     await until(() => late.cancelled);
     late.reply(bytesOf(1));
-    assert.equal((await result).ok, false);
-    assert.deepEqual(seen.codes, [GrpcCode.resourceExhausted, GrpcCode.deadlineExceeded]);
+    assert.deepEqual(seen.codes, [GrpcCode.deadlineExceeded]);
   },
 );
 

@@ -1,0 +1,18 @@
+// Loaded before every test file: ends a test process that is still running after the timeout. Node 20 does that itself.
+// In Node 26, `--test-timeout` only fails the test, and a socket or a loop that it leaves behind would block the run for ever.
+
+/** Maximum duration of a test, and in Node 20 of a test file. */
+export const testTimeoutMs = 15 * 60_000;
+
+/** Extra time for the process, so that Node can first report which test has timed out. */
+const graceMs = 60_000;
+
+// Node sets this variable in the process of a test file, but not in the runner's.
+if (process.env.NODE_TEST_CONTEXT !== undefined) {
+  const watchdog = setTimeout(() => {
+    console.error(`${process.argv[1]} did not exit. Still active: ${process.getActiveResourcesInfo().join(", ")}`);
+    process.exit(1);
+  }, testTimeoutMs + graceMs);
+
+  watchdog.unref();
+}
