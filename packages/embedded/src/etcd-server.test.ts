@@ -140,6 +140,17 @@ test("advance() expires leases on a cluster, without a change of leader", async 
   assert.equal(await termOf(), term);
 });
 
+test("a cluster keeps its leader if the program blocks the event loop for longer than an election timeout", async () => {
+  await using cluster = await EtcdServer.startCluster(3);
+  const client = cluster.client();
+  const termOf = async () => (await client.call(services.KV.Range, { key: Uint8Array.of(1) })).header?.raftTerm;
+  const term = await termOf();
+
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+  const observedUntilMs = performance.now() + 200;
+  while (performance.now() < observedUntilMs) assert.equal(await termOf(), term);
+});
+
 test("the flag data-dir keeps the data on disk, as dataDir does", async (t) => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-embedded-"));
   t.after(() => rm(dataDir, { recursive: true }));

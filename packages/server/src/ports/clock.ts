@@ -8,6 +8,8 @@ export interface Clock {
   nowMs(): number;
   /** Total milliseconds by which `nowMs` was advanced on purpose, which must not count as a process pause. Absent if it never is. */
   readonly leaptMs?: number;
+  /** Whether all members of the cluster run on this clock's event loop, so that a pause of one is a pause of all. */
+  readonly isSharedWithPeers?: boolean;
   /** Wall-clock time in milliseconds since the Unix epoch. */
   wallMs(): number;
   /** Whether event loop utilization has recently been high enough that a short batching delay pays off. */

@@ -84,7 +84,8 @@ export class StallGuard {
     if (pausedMs > electionMs) {
       // Completions of disk writes could not be delivered during the pause, so restart the disk timer.
       this.#appendsSinceMs = nowMs;
-      this.#loopStalled = true;
+      // The peers of an embedded member have stalled with it. A transfer would gain nothing, and would extend all leases.
+      this.#loopStalled = this.#parts.clock.isSharedWithPeers !== true;
       return;
     }
 
