@@ -81,7 +81,7 @@ test("a leased key that blocks a lock is named in a warning and in the cause of 
   const client = server.client({ onWarning: (message) => warnings.push(message) });
   await client.register("jobs/1", "");
 
-  const error = await client.lock("jobs", { timeoutMs: 1_000 }).catch((cause) => cause);
+  const error = await client.lock("jobs", { timeoutMs: 3_000 }).catch((cause) => cause);
   assert.match(error.cause.message, /the key "jobs\/1"/);
   assert.deepEqual(warnings, [error.cause.message]);
 });

@@ -12,12 +12,13 @@ test("greeting(), requestHeaders() and frame() produce a request that node:http2
   server.on("stream", (stream, headers) => {
     requests.push(headers);
     stream.respond({}, { endStream: true });
+    stream.session!.close();
   });
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const payload = requestHeaders("/a.B/C", [["x-long", "v".repeat(300)]]);
   const headers = frame({ type: frameTypes.headers, flags: flags.endHeaders | flags.endStream, stream: 1, payload });
-  await talk((server.address() as AddressInfo).port, { pieces: [greeting(), headers] });
+  await talk((server.address() as AddressInfo).port, { pieces: [greeting(), headers], listenMs: 30_000 });
   server.close();
   assert.equal(requests.length, 1);
   assert.equal(requests[0]?.[":path"], "/a.B/C");

@@ -92,12 +92,14 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
 
 /** Timeout for acquiring the lock. It exceeds both the longest outage and the wait in a queue of three clients. */
 const lockMs = 60_000;
+/** TTL of the leases and locks. It allows for several hangs in a row, and for a busy machine. */
+const leaseTtlSeconds = 6;
 
 /** Checks that three competing workers never hold a lock at the same time. Returns how often the lock was acquired. */
 export async function checkLocks({
   isOver,
   cut,
-  ttlSeconds = 3,
+  ttlSeconds = leaseTtlSeconds,
 }: Pick<Ordeal, "isOver" | "cut"> & { readonly ttlSeconds?: number }): Promise<number> {
   let holderCount = 0;
   let lockCount = 0;
@@ -120,10 +122,12 @@ export async function checkLocks({
 
 /** Checks that a lease survives all outages, which are shorter than its TTL. */
 async function checkLease({ isOver, direct, cut }: Ordeal): Promise<void> {
-  let lease = await cut.lease(3, { timeoutMs: 10_000 }).catch(() => undefined);
-  while (lease === undefined) lease = await cut.lease(3, { timeoutMs: 10_000 }).catch(() => undefined);
+  let lease = await cut.lease(leaseTtlSeconds, { timeoutMs: 10_000 }).catch(() => undefined);
+  while (lease === undefined) lease = await cut.lease(leaseTtlSeconds, { timeoutMs: 10_000 }).catch(() => undefined);
   await direct.put("leased", "x", { lease });
-  while (!isOver()) await sleep(20);
+
+  const expiryWithoutRenewalMs = performance.now() + (leaseTtlSeconds + 1) * 1_000;
+  while (!isOver() || performance.now() < expiryWithoutRenewalMs) await sleep(20);
   assert.equal(lease.isHeld, true);
   assert.equal((await direct.get("leased"))?.value, "x");
 }

@@ -93,12 +93,20 @@ class Session {
       return undefined;
     }
     const { args = "", to = bootstrapMembers.join(" ") } = step;
+    if (/member list|--cluster/.test(args)) await this.#catchUp();
+
     const { output, code } = await this.#finish(step, {
       endpoints: to.split(" ").map((name) => this.#endpointOf(name)),
       words: args.split(" ").map((word) => this.#word(word)),
     });
     this.#learn(args, output);
     return { command: `${args} (to ${to})`, output: `${this.#mask(output, step)}exit ${code}` };
+  }
+
+  /** Waits briefly for every member to apply what is committed. In etcd 3.4, a member list is a local read. */
+  async #catchUp(): Promise<void> {
+    const request = { key: Buffer.from("a") };
+    await Promise.allSettled(this.#cluster.members.map(({ client }) => client.call("KV.Range", request, 1_500)));
   }
 
   async #finish(step: ClusterStep, call: { endpoints: readonly string[]; words: readonly string[] }): Promise<Ended> {

@@ -85,7 +85,7 @@ const txnSteps: readonly Step[] = [
 ];
 
 const watchSteps: readonly Step[] = [
-  { args: "watch foo --rev 2", untilLines: 15 },
+  { args: "watch foo --rev 2", untilLines: 18 },
   { args: "watch a/ --prefix --rev 1", untilLines: 21 },
   { args: "watch a/ --prefix --rev 1 --prev-kv", untilLines: 24 },
   { args: "watch foo --rev 2 -w json", untilLines: 1 },
@@ -101,7 +101,7 @@ const watchSteps: readonly Step[] = [
       "-c",
       "echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_KEY $ETCD_WATCH_VALUE",
     ],
-    untilLines: 20,
+    untilLines: 24,
   },
   { args: "watch --interactive", stdin: "watch foo --rev 2\n", untilLines: 18 },
   { args: "watch --interactive", stdin: "watch\n" },

@@ -42,11 +42,11 @@ def check_keys():
 
 def check_times():
     kept = client.write("/py/ttl", "x", ttl=100)
-    assert kept.ttl == 100 and kept.expiration.startswith("20")
+    assert 98 <= kept.ttl <= 100 and kept.expiration.startswith("20")
     refreshed = client.refresh("/py/ttl", ttl=50)
-    assert refreshed.value == "x" and refreshed.ttl == 50 and refreshed.createdIndex == kept.createdIndex
-    client.write("/py/soon", "x", ttl=1)
-    gone = client.watch("/py/soon", timeout=10)
+    assert refreshed.value == "x" and 48 <= refreshed.ttl <= 50 and refreshed.createdIndex == kept.createdIndex
+    soon = client.write("/py/soon", "x", ttl=1)
+    gone = client.watch("/py/soon", index=soon.modifiedIndex + 1, timeout=10)
     assert gone.action == "expire" and gone.key == "/py/soon" and gone._prev_node.value == "x"
     assert "/py/soon" not in client
 

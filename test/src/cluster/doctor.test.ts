@@ -94,7 +94,8 @@ async function startCluster(t: TestContext, flags: readonly string[] = []) {
 test("doctor finds nothing on a healthy cluster, even under load, but reports a misconfigured member and a failing backup", async (t) => {
   const archive = join(dir, "archive");
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
-  const { cluster, m1, m3, at } = await startCluster(t, flags);
+  // With the default election timeout, a busy machine could move the leader, and with it the backup.
+  const { cluster, m1, m3, at } = await startCluster(t, [...flags, "--election-timeout=4000"]);
   // While the new leader takes over the backup, it cannot report the backup as healthy.
   await eventually(
     "m1 uploads",

@@ -40,9 +40,12 @@ test("a gRPC, JSON or v2 write is never applied if its client cancels it while w
   };
   await putOnEveryApi("warm-up", 10_000);
 
-  void leader.process!.kill("SIGSTOP");
+  // The other follower is frozen too until the writes are canceled, so that no election can come first.
+  const third = cluster.members.find((member) => member !== leader && member.client !== client)!;
+  for (const member of [leader, third]) void member.process!.kill("SIGSTOP");
   t.after(() => void leader.process!.kill("SIGCONT"));
-  assert.deepEqual(await Promise.all([putOnEveryApi("abandoned", 200), putOnEveryApi("awaited", 10_000)]), [0, 3]);
+  const abandoned = putOnEveryApi("abandoned", 200).finally(() => void third.process!.kill("SIGCONT"));
+  assert.deepEqual(await Promise.all([abandoned, putOnEveryApi("awaited", 10_000)]), [0, 3]);
 
   assert.equal(await appliedCountOf("awaited"), 3);
   assert.equal(await appliedCountOf("abandoned"), 0);

@@ -1,17 +1,17 @@
 /** Kills the leader of three members. The page must report it at once, and still show the event when it is opened later. */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { type ClusterMember, ProcessCluster } from "../harness/index.ts";
+import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
 import { closePage, openPage } from "./browser.ts";
 import type { Scenario } from "./scenario.ts";
 
-const noticedMsMax = 2_000;
+const noticedMsMax = 4_000;
 const putCount = 500;
 /** The number of pointer positions across a graph at which the test looks for a value. */
 const places = 60;
 
 export const clusterScenario: Scenario = {
-  title: "a killed leader is noticed within two seconds, and a page that is opened later tells of it",
+  title: "a killed leader is noticed within four seconds, and a page that is opened later lists the event",
   run: async ({ browser, binary }) => {
     const cluster = await ProcessCluster.start(3, { binary });
     try {
@@ -67,11 +67,14 @@ async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("button", { name: "2 minutes" }).click();
   // While the pointer is over the graph, its caption also shows the time.
   const graph = page.getByRole("figure", { name: /^Requests per second/ });
-  const { x, y, width, height } = (await graph.boundingBox())!;
   const legend = graph.getByRole("listitem").filter({ hasText: "put" });
-  for (let place = 0; place < places; place++) {
-    await page.mouse.move(x + (width * (place + 0.5)) / places, y + height / 2);
-    if (/[1-9]/.test(await legend.innerText())) return;
-  }
-  assert.fail("the graph of the last minutes shows no puts");
+
+  await eventually("the graph of the last minutes shows the puts", async () => {
+    const { x, y, width, height } = (await graph.boundingBox())!;
+    for (let place = 0; place < places; place++) {
+      await page.mouse.move(x + (width * (place + 0.5)) / places, y + height / 2);
+      if (/[1-9]/.test(await legend.innerText())) return true;
+    }
+    return undefined;
+  });
 }

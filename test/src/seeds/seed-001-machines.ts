@@ -192,7 +192,7 @@ const comingBack: Chapter = {
   flags: as04,
   steps: [
     ...cluster,
-    configured('{"activeSize":3,"syncInterval":1}', { ...config, syncInterval: 1 }),
+    configured('{"activeSize":3,"syncInterval":4}', { ...config, syncInterval: 4 }),
     { run: "curl -L -XDELETE http://127.0.0.1:7001/v2/admin/machines/peer2", status: 200 },
     machineNames(/^"name":"peer1" "name":"peer3"$/),
     machineNames(/^"name":"peer1" "name":"peer2" "name":"peer3"$/),

@@ -19,7 +19,6 @@ describe("a TLS listener", () => {
   const server = new GrpcServer({ clock });
   const http = createServer((_, response) => response.end("plain"));
   const peers: PeerInfo[] = [];
-  const failures: string[] = [];
   let listener: WireListener;
 
   before(async () => {
@@ -32,8 +31,6 @@ describe("a TLS listener", () => {
       tls: { key: file("server.key"), cert: file("server.crt"), ca, requestCert: true, rejectUnauthorized: false },
       onHttp2: (stream) => server.accept(stream),
       onHttp1: (socket) => http.emit("connection", socket),
-      onHandshakeError: (error) => failures.push(error.message),
-      handshakeDeadlineMs: 500,
     });
   });
 
@@ -91,11 +88,23 @@ describe("a TLS listener", () => {
     socket.destroy();
   });
 
-  it("a TLS listener disconnects a client that does not finish the handshake, or that sends nothing after the handshake", async () => {
-    const silent = connectTcp({ host: "127.0.0.1", port: listener.port });
+  it("a TLS listener disconnects a client that does not finish the handshake, or that sends nothing after the handshake", async (t) => {
+    const failures: string[] = [];
+    const impatient = await listen({
+      host: "127.0.0.1",
+      tls: { key: file("server.key"), cert: file("server.crt") },
+      onHttp2: (stream) => server.accept(stream),
+      onHttp1: (socket) => http.emit("connection", socket),
+      onHandshakeError: (error) => failures.push(error.message),
+      handshakeDeadlineMs: 500,
+    });
+    t.after(() => impatient.close());
+
+    const silent = connectTcp({ host: "127.0.0.1", port: impatient.port });
     await new Promise((resolve) => silent.once("close", resolve).resume());
     assert.equal(failures.length, 1);
-    const mute = connectTls({ host: "127.0.0.1", port: listener.port, ca });
+
+    const mute = connectTls({ host: "127.0.0.1", port: impatient.port, ca }).on("error", () => {});
     await new Promise((resolve) => mute.once("close", resolve).resume());
   });
 });

@@ -1,5 +1,5 @@
 /** The steps that use gRPC streams. `scenario.ts` describes each. */
-import { isObject, type Json, type JsonObject, sortedBy } from "../json.ts";
+import { isObject, type Json, type JsonObject, sortedBy, valueAt } from "../json.ts";
 import { pause, waitUntil } from "../wait-until.ts";
 import type { Connection, Stream } from "./connection.ts";
 import { normalizeMessage, normalizeStatus } from "./normalize.ts";
@@ -77,7 +77,11 @@ export class StreamSteps {
     return Object.fromEntries(step.ids.map((id) => [id, this.#takeEventsByWatch(id)]));
   }
 
-  async quiet({ id, ms = 250 }: Step<"quiet">): Promise<Json> {
+  async quiet({ id, want, ms = 250 }: Step<"quiet">): Promise<Json> {
+    const recorded = valueAt(want, "msgs");
+    const recordedCount = Array.isArray(recorded) ? recorded.length : 0;
+    await waitUntil(() => this.#stream(id).inbox.messages.length >= recordedCount, receiveTimeoutMs);
+
     await pause(ms);
     return { msgs: this.#normalize(id, this.#stream(id).inbox.take()) };
   }

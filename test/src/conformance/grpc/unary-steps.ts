@@ -8,6 +8,8 @@ import type { Call, Step } from "./scenario.ts";
 import { methodOf } from "./schema.ts";
 import type { Variables } from "./variables.ts";
 
+const writeMsMax = 3_000;
+
 interface BackgroundCall {
   readonly rpc: string;
   readonly controller: AbortController;
@@ -54,10 +56,12 @@ export class UnarySteps {
   async start(step: Step<"bg">): Promise<undefined> {
     const call: BackgroundCall = { rpc: step.rpc, controller: new AbortController() };
     this.#calls.set(step.id, call);
-    void this.#send(step, { timeoutMs: 60_000, signal: call.controller.signal }).then((outcome) => {
-      call.outcome = outcome;
-    });
 
+    await this.#awaitWrite(() => {
+      void this.#send(step, { timeoutMs: 60_000, signal: call.controller.signal }).then((outcome) => {
+        call.outcome = outcome;
+      });
+    });
     await pause(step.ms ?? 80);
   }
 
@@ -73,12 +77,29 @@ export class UnarySteps {
   }
 
   async abort({ id, ms = 150 }: Step<"abort">): Promise<undefined> {
-    this.#background(id).controller.abort();
+    await this.#awaitWrite(() => this.#background(id).controller.abort());
     await pause(ms);
   }
 
   [Symbol.dispose](): void {
     for (const { controller } of this.#calls.values()) controller.abort();
+  }
+
+  /**
+   * Runs `act`, and waits for a new revision or a timeout. The background calls are locks and campaigns, which write a key
+   * when they start and delete it when they are canceled. The next step may depend on that write.
+   */
+  async #awaitWrite(act: () => void): Promise<void> {
+    const before = await this.#revision();
+    act();
+
+    const deadlineMs = performance.now() + writeMsMax;
+    while ((await this.#revision()) === before && performance.now() < deadlineMs) await pause(10);
+  }
+
+  async #revision(): Promise<Json> {
+    const outcome = await this.#connection.call(methodOf("KV.Range"), { key: Buffer.from("a") }, {});
+    return "error" in outcome ? undefined : String(valueAt(outcome.value as Json, "header.revision"));
   }
 
   #background(id: string): BackgroundCall {

@@ -24,13 +24,14 @@ interface Session extends Context {
 /** The number of writes before each of the recorder's runs, which gives them different base indexes. */
 const paddingWrites = [1, 7, 12];
 const repeatConnections = 8;
+const recordedResponseMsMax = 5_000;
 
 /** Replays a recording and deletes its keys. Returns a result for each recorded response. */
 export async function replayHttp(
   { scenario, responses }: HttpRecording,
   { target, isStrict = false }: { target: Target; isStrict?: boolean },
 ): Promise<StepResult[]> {
-  const run = await play(scenario, target);
+  const run = await play(scenario, target, responses);
 
   return responses.map((want) => {
     const got = run.responses.get(want.step);
@@ -70,7 +71,7 @@ export async function storeIndex({ url }: Target): Promise<number> {
   return Number(root.headers["x-etcd-index"]);
 }
 
-async function play(scenario: HttpScenario, target: Target): Promise<Run> {
+async function play(scenario: HttpScenario, target: Target, recorded: readonly Expected[] = []): Promise<Run> {
   const base = await storeIndex(target);
   if (Number.isNaN(base)) throw new Error(`cannot start ${scenario.name}: ${target.url} reports no X-Etcd-Index`);
 
@@ -78,7 +79,13 @@ async function play(scenario: HttpScenario, target: Target): Promise<Run> {
   const responses = new Map<number, Observed>();
   try {
     for (const [index, step] of scenario.steps.entries()) {
-      const response = appliesTo(step, target.dialect) ? await perform(step, session) : undefined;
+      if (!appliesTo(step, target.dialect)) continue;
+
+      const want = recorded.find((response) => response.step === index + 1);
+      if (step.await !== undefined && want !== undefined)
+        await waitForRecorded(session.background.get(step.await)?.exchange, want);
+
+      const response = await perform(step, session);
       if (response !== undefined) responses.set(index + 1, response);
     }
   } finally {
@@ -87,6 +94,15 @@ async function play(scenario: HttpScenario, target: Target): Promise<Run> {
 
   if (!scenario.isolated) await deleteKeys(target, scenario.cleanup ?? []);
   return { base, responses };
+}
+
+/** Waits until as much of a response has arrived as was recorded. A step's own timeout is too short for a busy machine. */
+async function waitForRecorded(exchange: Exchange | undefined, { isComplete, body }: Expected): Promise<void> {
+  if (exchange === undefined) return;
+
+  const documentCount = Array.isArray(body?.documents) ? body.documents.length : 0;
+  const hasDocuments = () => documentCount === 0 || documentsOf(exchange.text).length >= documentCount;
+  await waitUntil(() => exchange.isEnded || (isComplete !== true && hasDocuments()), recordedResponseMsMax);
 }
 
 async function perform(step: HttpStep, session: Session): Promise<Observed | undefined> {
