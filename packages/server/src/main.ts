@@ -47,7 +47,10 @@ import type { LogLevel } from "./ports/index.ts";
 
 /** How long in-flight calls may take during a graceful shutdown. */
 const stopGraceMs = 5_000;
-/** How long in-flight calls may take after the member has failed. Those that can complete do so at once. */
+/**
+ * Maximum time that in-flight requests get to finish after the member has failed. It is short because those that can complete do
+ * so at once.
+ */
 const failGraceMs = 500;
 /** The delay before the `settled` event, which lets a new process serve its first requests before V8 is tuned. */
 const settledMs = 1_000;

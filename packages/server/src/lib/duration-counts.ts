@@ -12,9 +12,9 @@ const microsecondsMax = 2 ** 31 - 1;
 
 /** A histogram of durations. Recording one costs a few instructions. */
 export class DurationCounts {
-  /** The number of durations recorded in each step. It is never reset. */
+  /** The number of durations recorded in each histogram bucket (step). It is never reset. */
   readonly counts = new Float64Array(durationSteps);
-  /** The number of durations in all steps. */
+  /** The total number of recorded durations, over all histogram buckets (steps). */
   total = 0;
 
   /** Counts one duration. Durations are capped at `microsecondsMax`, about 36 minutes. */

@@ -1,10 +1,10 @@
 /**
- * Buffers the chunks of a stream, to be read in pieces of a given size. A piece inside one chunk is a view of it. One
- * that spans chunks is copied once, when its last byte has arrived. Chunks are never modified.
+ * Buffers the chunks of a stream, so that they can be read in pieces of a given size. A piece that lies inside one chunk is a view
+ * of that chunk. A piece that spans chunks is copied once, when its last byte has arrived. Chunks are never modified.
  */
 export class FrameBuffer {
   #chunks: Uint8Array[] = [];
-  /** Offset in the first chunk. */
+  /** Offset of the next unread byte in the first chunk. */
   #at = 0;
   #length = 0;
 
@@ -36,7 +36,7 @@ export class FrameBuffer {
     return value;
   }
 
-  /** Consumes `size` bytes; undefined if fewer are buffered. */
+  /** Consumes and returns the next `size` bytes, or returns undefined if fewer are buffered. */
   take(size: number): Uint8Array | undefined {
     if (size > this.#length) return undefined;
     const first = this.#chunks[0];

@@ -20,7 +20,7 @@ export function quote(text: string): string {
   );
 }
 
-/** Quotes a text, and skips the scan for escapes if it is known to be plain. */
+/** Quotes a text as a JSON string. If `isKnownPlain` is set, skips the scan for characters that need escaping. */
 export function quoteKnown(text: string, isKnownPlain: boolean): string {
   return isKnownPlain ? `"${text}"` : quote(text);
 }

@@ -12,7 +12,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom("update", "remove"), fc.nat(19),
   size: "max",
 });
 
-test("a heap yields its items in order after any additions, updates and removals", () => {
+test("a PlacedHeap yields its items in order after any additions, updates and removals", () => {
   fc.assert(
     fc.property(steps, (script) => {
       const heap = heapOf();

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { PlacedList } from "./placed-list.ts";
 
-test("a list holds exactly the items that were added and not removed", () => {
+test("a PlacedList holds exactly the items that were added and not removed", () => {
   fc.assert(
     fc.property(fc.array(fc.nat(19), { maxLength: 200, size: "max" }), (turns) => {
       const items = Array.from({ length: 20 }, (_, id) => ({ id, listPlace: -1 }));
@@ -21,7 +21,7 @@ test("a list holds exactly the items that were added and not removed", () => {
   );
 });
 
-test("removing an item that is not in the list fails", () => {
+test("removing an item that is not in the PlacedList throws", () => {
   const list = new PlacedList<{ listPlace: number }>();
   list.add({ listPlace: -1 });
   assert.throws(() => list.remove({ listPlace: -1 }), /not in this list/);

@@ -13,8 +13,8 @@ function namesOf(map: QueueMap<Entry>): string[] {
   return names;
 }
 
-test("a queue map behaves like a Map", () => {
-  // IDs with the same low bits share a bucket.
+test("a QueueMap behaves like a Map for any sequence of additions and removals", () => {
+  // Include IDs with the same low bits, which collide in one hash bucket.
   const id = fc.oneof(
     fc.bigInt({ min: 0n, max: 40n }),
     fc.bigInt({ min: 0n, max: 5n }).map((n) => n << 40n),
@@ -45,7 +45,7 @@ test("a queue map behaves like a Map", () => {
   );
 });
 
-test("a queue map finds all of 5,000 entries, more than its initial number of buckets", () => {
+test("a QueueMap finds all of 5,000 entries, more than its initial number of buckets", () => {
   const map = new QueueMap<Entry>();
   for (let i = 0; i < 5_000; i++) map.add({ id: BigInt(i), name: String(i) });
   for (let i = 0; i < 5_000; i++) assert.equal(map.get(BigInt(i))?.name, String(i));

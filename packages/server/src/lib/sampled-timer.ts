@@ -9,7 +9,7 @@ export class SampledTimer {
   #untimed = 0;
   #lastMs = 0;
 
-  /** Times the first operation, and then one in `every`. */
+  /** Creates a timer that measures the first operation, and then one of each `every` operations. */
   constructor(nowMs: () => number, every = 16) {
     this.#nowMs = nowMs;
     this.#every = every;
@@ -25,7 +25,10 @@ export class SampledTimer {
     return this.#nowMs();
   }
 
-  /** Marks the end of an operation. Returns its duration in seconds, or that of the last sampled one. */
+  /**
+   * Marks the end of an operation. Returns its duration in seconds if it was sampled, and otherwise the duration of the last
+   * sampled operation.
+   */
   end(begunMs: number): number {
     if (!Number.isNaN(begunMs)) this.#lastMs = this.#nowMs() - begunMs;
     return this.#lastMs / 1000;

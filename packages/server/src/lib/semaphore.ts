@@ -1,4 +1,4 @@
-/** Limits how many pieces of asynchronous work run at once; the others wait in order, up to a bound. */
+/** Limits how many asynchronous tasks run at once. Further tasks wait in a bounded FIFO queue. */
 
 /** The concurrency limit, the queue limit, and the error when both are reached. */
 export interface SemaphoreOptions {

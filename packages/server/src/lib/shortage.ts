@@ -18,23 +18,30 @@ const shortages = new Map<unknown, string>([
 ]);
 const causeDepthMax = 8;
 
-/** Returns the system's text for the resource that an error or one of its causes lacked; undefined for any other error. */
+/**
+ * If an error or one of its causes is a lack of disk space, file descriptors or memory, returns the OS description of it. Returns
+ * undefined for any other error.
+ */
 export function shortageOf(error: unknown): string | undefined {
   let cause = error;
   for (let depth = 0; depth < causeDepthMax && cause instanceof Error; depth++) {
     const known = shortages.get((cause as { code?: unknown }).code);
     if (known !== undefined) return known;
-    // Some native calls give only the system's text. Node 26 ends its error for an unreadable package.json with that text.
+    // Some native calls report only the OS error message, without a code. For example, Node 26 ends its error for an unreadable
+    // package.json with that message.
     const text = /(?:^|: )([^:]*?)\.?$/.exec(cause.message.slice(-64).toLowerCase())?.[1] ?? "";
     if ([noSpace, noDescriptors, noMemory].includes(text)) return text;
-    // V8 gives a failed allocation no code.
+    // V8 sets no error code on a failed allocation, so match the message.
     if (cause instanceof RangeError && cause.message.includes("allocation failed")) return noMemory;
     cause = cause.cause;
   }
   return undefined;
 }
 
-/** Returns the message of an error, followed by the system's text for a shortage unless it contains that already. */
+/**
+ * Returns the message of an error. If the error is a resource shortage, appends the OS description of the shortage unless the
+ * message already contains it.
+ */
 export function messageWithShortage(error: unknown): string {
   const message = error instanceof Error ? error.message : String(error);
   const shortage = shortageOf(error);

@@ -1,11 +1,10 @@
-/** Keys for names that may be longer than a store allows. */
+/** Derives unique keys from names that may be longer than a store's maximum key size. */
 
 const numberBytes = 8;
 
 /**
- * Returns the name itself if it is shorter than `bytesMax`, or exactly that long and not taken.
- * Otherwise returns its first `bytesMax` bytes, with the last eight replaced by the
- * lowest number that makes the key free.
+ * Returns `name` itself if it is shorter than `bytesMax`, or exactly that long and not taken. Otherwise returns its first
+ * `bytesMax` bytes, with the last eight replaced by the lowest number for which the key is not taken.
  */
 export function shortenedKey(
   name: Uint8Array,

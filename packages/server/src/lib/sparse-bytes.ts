@@ -43,7 +43,7 @@ export class SparseBytes {
     this.#sizeBytes = Math.max(this.#sizeBytes, position + bytes.byteLength);
   }
 
-  /** Fills `into` from `position` on, as far as there are bytes, and returns their number. */
+  /** Copies bytes from `position` on into `into`, until it is full or the content ends, and returns the number of bytes copied. */
   read(into: Uint8Array, position: number): number {
     const count = Math.max(0, Math.min(into.byteLength, this.#sizeBytes - position));
     for (let done = 0; done < count; ) {

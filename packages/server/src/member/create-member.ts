@@ -58,7 +58,7 @@ export function createMember(start: MemberStart, createReplication: CreateReplic
   const lifecycle = new Lifecycle({ core, replication, applyMonitor, lock, onFatal });
 
   events.leaderElected.subscribe(() => cluster.leaders.elected());
-  // Proposals stay queued while there is no leader or backend commits lag.
+  // Resume the proposals that stayed queued while there was no leader or while backend commits lagged.
   events.leaderChanged.subscribe(() => requests.proposer.schedule());
   events.backendCommitted.subscribe(() => requests.proposer.schedule());
   events.failed.subscribe((error) => lifecycle.fail(error));

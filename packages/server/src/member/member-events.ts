@@ -27,36 +27,39 @@ class MemberEvent<Value = void> {
   }
 }
 
-/** The events of one member. None is emitted before `Member.run`. */
+/** The events that a member emits. None is emitted before `Member.run`. */
 export class MemberEvents {
-  /** A new leader is known. `LeaderView` still shows the previous one. */
+  /** Emitted when a new leader becomes known. During the event, `LeaderView` still shows the previous leader. */
   readonly leaderElected = new MemberEvent();
-  /** The leader or this member's role has changed. */
+  /** Emitted when the leader or this member's role changes. */
   readonly leaderChanged = new MemberEvent();
-  /** The cluster has become read-only or writable (`Services.isReadOnly`). */
+  /** Emitted when the cluster becomes read-only or writable (`Services.isReadOnly`). */
   readonly readOnlyChanged = new MemberEvent();
   readonly termChanged = new MemberEvent();
-  /** This member is the leader and has stalled, so it should transfer leadership. */
+  /** Emitted when this member is the leader and has stalled, so that it should transfer leadership. */
   readonly leaderStalled = new MemberEvent();
-  /** A follower is behind the compacted log. The value is the snapshot message to send to it. */
+  /** Emitted when a follower needs entries that were compacted from the log. The value is the snapshot message to send to that follower. */
   readonly snapshotNeeded = new MemberEvent<Message>();
-  /** The backend has committed its staged writes. */
+  /** Emitted when the backend has committed its staged writes. */
   readonly backendCommitted = new MemberEvent();
-  /** Entries were applied in this turn. Listeners see the state after the last entry. */
+  /** Emitted after entries were applied in this event-loop turn. Listeners see the state after the last entry. */
   readonly entriesApplied = new MemberEvent<readonly Entry[]>();
-  /** An empty entry was applied, so earlier proposals that have not been applied are lost. */
+  /** Emitted when an empty entry is applied. Earlier proposals that have not been applied by then are lost. */
   readonly emptyEntryApplied = new MemberEvent();
-  /** Entries or a snapshot have updated the membership. The value is the previous member list. */
+  /** Emitted when applied entries or a snapshot have changed the membership. The value is the previous member list. */
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
-  /** This member has taken an automatic action. Only `recordAction` emits it. */
+  /** Emitted when this member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
   /**
-   * The cluster has continued without this member's data, so the member must stop and wait for an operator.
+   * Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator.
    * `loses` describes what a rejoin would discard.
    */
   readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
-  /** A heartbeat interval has passed. Code outside the member uses this event, because a timer would outlive the member. */
+  /**
+   * Emitted once per heartbeat interval. Code outside the member uses this event instead of a timer, because a timer would outlive
+   * the member.
+   */
   readonly ticked = new MemberEvent();
-  /** The WAL, the backend or an entry has failed, and the member must stop serving. */
+  /** Emitted when a WAL write, a backend operation or applying an entry has failed. The member must then stop serving. */
   readonly failed = new MemberEvent<Error>();
 }

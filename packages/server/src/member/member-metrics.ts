@@ -142,7 +142,10 @@ function createDiskTimes(metrics: Metrics) {
 /** The member's metrics that are updated when events occur. */
 export type MemberCounters = ReturnType<typeof createCounters>;
 
-/** Returns a function that looks up an action's counter. Those of the leader's actions start at 0, so `increase()` sees the first. */
+/**
+ * Returns a function that looks up the counter of an automatic action. The counters of the leader's actions are created at 0, so
+ * that Prometheus's `increase()` sees their first increment.
+ */
 function declareAutomaticActions(metrics: Metrics) {
   const counterOf = (action: string, result: "ok" | "failed") =>
     metrics.counter({

@@ -53,13 +53,13 @@ export interface LocalPorts extends Omit<MemberPorts, "openNetwork" | "peerClien
 
 /** The cluster-wide settings of the leader's automatic actions. They are replicated, so a member's flags only propose values. */
 export interface AutopilotSettings {
-  /** How long a member must be unreachable before it is removed; 0 never removes one. */
+  /** Time for which a member must be unreachable before it is removed automatically; 0 disables the removal. */
   readonly deadMemberMs: number;
   /** Minimum number of voters that must remain after a dead voter is removed. */
   readonly minVoters: number;
   /** Maximum number of voters up to which learners are promoted. If absent, there is no limit. */
   readonly targetVoters?: number;
-  /** How long the leader's disk must be much slower than a follower's before leadership moves; 0 never moves it. */
+  /** Time for which the leader's disk must be much slower than a follower's before leadership is transferred; 0 disables the transfer. */
   readonly slowDiskMs: number;
 }
 
@@ -91,7 +91,10 @@ export interface MemberOptions {
   /** The parameters of `forceNewCluster`, if a check before the start has chosen them. */
   readonly recovery?: RecoveryTerms | undefined;
   readonly strictReconfigCheck: boolean;
-  /** This member's priority as leader. The healthy voter with the highest leads; 0 leads only if no other voter can. Default: 1. */
+  /**
+   * This member's priority for leadership. The healthy voter with the highest priority leads; a voter with priority 0 leads only
+   * if no other voter can. Default: 1.
+   */
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
@@ -127,7 +130,7 @@ export interface MemberOptions {
   readonly corruptCheckMs?: number;
   /** Interval between comparisons of compaction hashes. Absent or 0 disables them. */
   readonly compactHashCheckMs?: number;
-  /** TTL of a simple token, counted from its last use. Absent or 0 means 300. */
+  /** TTL in seconds of a simple auth token, counted from its last use. Absent or 0 means 300. */
   readonly authTokenTtlSeconds?: number;
   /** Threshold above which applying an entry is logged as slow. */
   readonly warningApplyMs: number;

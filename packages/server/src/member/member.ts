@@ -35,7 +35,7 @@ import type { StateReader } from "./snapshot/state-reader.ts";
 import type { SpaceManager } from "./space/space-manager.ts";
 import type { MemberState } from "./start/member-state.ts";
 
-/** The finished parts of a member. */
+/** The components from which a `Member` is assembled. */
 export interface MemberParts {
   readonly core: MemberCore;
   readonly replication: Replication;
@@ -54,7 +54,7 @@ export class Member implements MemberCore {
   readonly requests: RequestPath;
   /** The operations that involve other members. */
   readonly cluster: ClusterOperations;
-  /** The quota warning and the automatic maintenance of the store. */
+  /** Manages the quota warning and the automatic maintenance of the store. */
   readonly space: SpaceManager;
   /** The report that this member serves to its peers. Features add their sections to it. */
   readonly report: PeerReport;
@@ -159,7 +159,7 @@ export class Member implements MemberCore {
     return this.lifetime.isStopping;
   }
 
-  /** Whether the cluster takes its data from elsewhere, as a replica does. */
+  /** Whether the cluster rejects client writes because its data comes from another source, as on a replica. */
   get isReadOnly(): boolean {
     return this.local.services.isReadOnly;
   }

@@ -1,4 +1,4 @@
-/** The share of `--memory-limit` that each kind of buffer may use. The owner of a buffer enforces its budget. */
+/** Computes the share of `--memory-limit` that each kind of buffer may use. The owner of a buffer enforces its budget. */
 
 const waitingBytesMax = 256 * 1024 * 1024;
 

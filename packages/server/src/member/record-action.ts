@@ -1,4 +1,4 @@
-/** Records a change that a member made to the cluster on its own, in its log and in the audit log. */
+/** Writes an automatic change that a member made to the cluster to the server log and the audit log. */
 import { formatId } from "../state/membership/index.ts";
 import type { MemberCore } from "./member-core.ts";
 import type { AutomaticAction } from "./member-events.ts";

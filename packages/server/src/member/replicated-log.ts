@@ -41,7 +41,7 @@ export interface LogConsumer {
 export interface Submission {
   /** Returns whether any proposal of the batch has neither been applied nor timed out. */
   isPending(): boolean;
-  /** Returns the entries that are still awaited. The log may send them again only where at most one copy of the batch can commit. */
+  /** Returns the entries that clients are still waiting for. The log may resend them only if at most one copy of the batch can commit. */
   takeForResend(): Uint8Array[];
   /** Proposes the pending entries again, as a new batch. Call it at most once, and only with proof that they can no longer commit. */
   repeat(): void;
@@ -55,17 +55,19 @@ export interface ReplicatedLog {
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
   /**
-   * Runs `applyRest`, which continues a batch after `LogConsumer.paused`. Present only if the log can record its position only after
-   * whole batches. A member with such a log completes the current batch before it stops.
+   * Runs `applyRest`, which continues a batch after `LogConsumer.paused`. Implemented only by a log that cannot record its
+   * position in the middle of a batch. A member with such a log completes the current batch before it stops.
    */
   resumeBatch?(applyRest: () => void): void;
   /** Sets the consumer. Call it once, before the log is used. */
   attach(consumer: LogConsumer): void;
   /**
    * Proposes consecutive entries, all or none, and takes ownership of the buffers. An accepted proposal can still be lost, for
-   * example in a leader change: only `LogConsumer.apply` proves a commit. With a `submission`, the log recovers it where that is safe.
+   * example in a leader change: only `LogConsumer.apply` proves a commit. If `submission` is given, the log resubmits a lost
+   * proposal where that is safe.
    *
-   * `term` is set for entries that the leader of that term proposes for its own tasks. They never take effect once a later term has begun.
+   * `term` is set for entries that the leader of that term proposes for its own tasks. They never take effect once a later term
+   * has begun.
    */
   propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult;
   /** Runs `propose` when the log is ready for its next batch, normally at the end of this event-loop turn. */
@@ -77,7 +79,7 @@ export interface ReplicatedLog {
    * same `context`. The request can be lost, so the caller must retry.
    */
   requestReadIndex(context: Uint8Array): void;
-  /** Runs `input` at the end of this event-loop turn. The requests that all such inputs make share their I/O. */
+  /** Runs `input` at the end of this event-loop turn. The requests that such callbacks make in one turn share their I/O. */
   atEndOfTurn(input: () => void): void;
   /** Advances the log's timers. Call it once per heartbeat interval. */
   tick(): void;
@@ -88,12 +90,15 @@ export interface ReplicatedLog {
 /** The replicated log, and the related operations that the request path needs. */
 export interface OpenedLog {
   readonly replicatedLog: ReplicatedLog;
-  /** The releases that the other members run and, if it is cheap enough for polling, a way to send them requests. */
+  /** Reports which release each other member runs. `request` is present only if requests to members are cheap enough for polling. */
   readonly network: Pick<PeerNetwork, "releaseOf"> & Partial<Pick<PeerNetwork, "request">>;
   /** Puts a committed membership change into effect, and returns the new configuration. */
   applyConfChange(change: ConfChangeV2): ConfState;
   /** Called after each batch of entries is applied, so that a snapshot can start if one is due. */
   onApplied(index: number, confState: () => ConfState): void;
-  /** Passes entries that are already applied to `wanted.consume`, as far as the log still has them. Backup fills gaps with it. */
+  /**
+   * Passes already applied entries to `wanted.consume`, as far as the log still has them. Continuous backup uses it to fill gaps
+   * in the archive.
+   */
   readonly readEarlier: (wanted: WantedEntries) => Promise<void>;
 }

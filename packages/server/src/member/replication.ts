@@ -42,7 +42,7 @@ export interface ClusterOperations {
   readonly witness?: WitnessLink;
   /** The relay for requests between members. Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
-  /** Sets the handler that sees each request of a peer first. */
+  /** Sets the handler that is offered each peer request first. The handler returns undefined for a request that it does not serve. */
   serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
   /** Returns the median latency of this member's last WAL fsyncs, if there are enough samples. Absent if the member has no WAL. */
   fsyncMs?(): number | undefined;
@@ -56,7 +56,10 @@ export interface ClusterOperations {
   heldIndexes(): ReadonlyMap<bigint, number>;
   /** Returns whether any member is known to run a Go etcd older than `release`. */
   hasEtcdBefore(release: string): boolean;
-  /** Present if the log is stored outside the members, and so must not contain usable tokens. */
+  /**
+   * Computes the digests that replace auth tokens in log entries. Present if the log is stored outside the members, and so must
+   * not contain usable tokens.
+   */
   readonly tokenDigests?: TokenDigests;
 }
 

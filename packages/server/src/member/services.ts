@@ -26,14 +26,17 @@ export interface Service {
   beforeEntry?(): Promise<void> | undefined;
   /** Ranks a voter as this leader's successor; higher is better. At most one service has this hook. */
   rankSuccessor?(id: bigint): number;
-  /** True while the cluster takes its data from elsewhere, as a replica does. Emit `readOnlyChanged` when it changes. */
+  /**
+   * True while the cluster rejects client writes because its data comes from another source, as on a replica. Emit
+   * `readOnlyChanged` when it changes.
+   */
   readonly isReadOnly?: boolean;
 }
 
 /** The services of one member. The list is fixed once the member runs. */
 export class Services {
   readonly #all: Service[] = [];
-  /** The services that have `beforeEntry`, listed apart because that hook is on the path of every write. */
+  /** The services that have a `beforeEntry` hook. They are kept in a separate list because that hook is called for every entry. */
   readonly #entryGates: Service[] = [];
   #ranker: Service | undefined;
   #isStarted = false;
@@ -95,7 +98,10 @@ export class Services {
     return this.#ranker?.rankSuccessor?.(id) ?? 1;
   }
 
-  /** Whether the cluster takes its data from elsewhere, so that it must not expire, compact or back up anything itself. */
+  /**
+   * Whether the cluster's data comes from another source, as on a replica, so that it must not expire, compact or back up anything
+   * itself.
+   */
   get isReadOnly(): boolean {
     return this.#all.some((service) => service.isReadOnly === true);
   }

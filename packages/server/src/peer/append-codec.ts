@@ -24,7 +24,7 @@ import {
 } from "./stream-codec.ts";
 
 const frames = { keepAlive: 0, entries: 1, message: 2 } as const;
-/** Upper bound on the entries in a frame, above what any leader's message can hold. */
+/** Maximum number of entries in a frame. It is higher than the number that any leader's message can hold. */
 const entryCountMax = 1_000_000;
 
 /** Encodes the append stream to one follower. */
@@ -34,7 +34,7 @@ export class AppendEncoder implements StreamEncoder {
   #term = 0;
   #index = 0;
 
-  /** `entries` is shared by the streams to all followers. */
+  /** `entries` is the encoder that the streams to all followers share. */
   constructor(entries: EntriesEncoder) {
     this.#entries = entries;
   }

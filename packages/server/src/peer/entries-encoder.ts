@@ -9,7 +9,7 @@ import { writeUint64 } from "./stream-codec.ts";
 
 /** First byte of a frame of entries: | 1 | count | length, entry | … | */
 const entriesFrame = 1;
-/** The number of cached runs. Followers are usually only a message or two apart. */
+/** Maximum number of cached entries frames. A few are enough, because followers are usually only a message or two apart. */
 const cachedRunsMax = 4;
 
 interface Run {

@@ -8,7 +8,7 @@ import type { Message } from "@etcd-ts/raft";
 import type { FollowerStats } from "../ports/index.ts";
 
 const timedMax = 1_024;
-/** The minimum latency that etcd reports before the first response. */
+/** The placeholder that etcd reports as the minimum latency before the first response. */
 const noMinimum = 2 ** 63;
 
 interface Timed {
@@ -43,7 +43,7 @@ export class FollowerCounters {
     this.#timed = [];
   }
 
-  /** Records that the follower has acknowledged everything up to an index. */
+  /** Records that the follower has acknowledged all entries up to `index`. */
   answered(index: number, nowMs: number): void {
     let count = 0;
     while (count < this.#timed.length && this.#timed[count]!.lastIndex <= index) {

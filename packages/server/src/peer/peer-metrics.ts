@@ -63,7 +63,7 @@ export function peerMetrics(metrics: Metrics, ends: { readonly local: bigint; re
   };
 }
 
-/** Declares the gauge that says whether a member is known: 1 or 0. */
+/** Declares the gauge `etcd_network_known_peers` for one peer. It is 1 if the peer is known, and otherwise 0. */
 export function declareKnownPeer(metrics: Metrics, ends: { readonly local: bigint; readonly remote: bigint }): Gauge {
   const labels = { Local: formatId(ends.local), Remote: formatId(ends.remote) };
   return metrics.gauge({ name: "etcd_network_known_peers", help: "The current number of known peers.", labels });

@@ -1,11 +1,12 @@
 /**
  * Enforces the replicated rate limits on this member's requests; members do not share budgets. Every named limit that matches a
- * client applies, with one budget for all clients that it matches. A client that none matches gets a budget of its own from the
- * default limit, unless it has the role root. A request that exceeds a budget waits in the `WaitQueue`.
+ * client applies, with one budget for all clients that it matches. A client that matches no named limit gets its own budget from
+ * the default limit, unless it has the root role. A request that exceeds a budget waits in the `WaitQueue`.
  *
- * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Probes
- * and releases (`exempt-requests.ts`) bypass the limit too. To prevent abuse of this, probes and releases that release
- * nothing draw on a fixed allowance, and are ordinary requests while that is used up.
+ * Only reads, writes and watches are limited, so keep-alives, health checks, logins and administration always work. Health probes
+ * and releases, such as deletes and unlocks, bypass the limit too (`exempt-requests.ts`). To prevent abuse of this exemption,
+ * probes, and releases that release nothing, are charged to a fixed allowance. While the allowance is used up, they are limited
+ * like ordinary requests.
  */
 import { grpcCodes, type quotapb, services, TxnRequest } from "@etcd-ts/proto";
 import {
@@ -30,7 +31,7 @@ export interface RateLimiterParts {
   readonly metrics: Metrics;
   readonly queue: WaitQueue;
   isRoot(user: string): boolean;
-  /** Returns the bytes that a successful write has stored beyond the size of its request. */
+  /** Returns the number of bytes that a successful write stored beyond the size of its request, such as values kept by `ignore_value`. */
   rewrittenBytesOf(request: ClientRequest): number;
 }
 
@@ -43,19 +44,28 @@ const budgetsMax = 50_000;
 const writeResponseBytesMin = 1024;
 /** The retry delay suggested after a rejected watch. It is fixed, because the time until a watch closes is unknown. */
 const watchRetryMs = 1_000;
-/** The number of health probes per second that bypass a rate limit. Releases that release nothing have an equal, separate allowance. */
+/**
+ * Number of health probes per second that bypass a rate limit. Deletes and unlocks that release nothing have a separate allowance
+ * of the same size.
+ */
 const exemptPerSecond = 50;
-/** The number of response bytes that cost an exempt request one more token of its allowance. */
+/** Number of response bytes for which an exempt request is charged one extra token of its allowance. */
 const exemptResponseBytes = 1024;
 
-/** Token buckets that refill at the limit's rates and hold one second's worth. */
+/** The token buckets of one rate limit. They refill at the limit's rates, and hold at most one second's worth of tokens. */
 class Budget {
   readonly limit: quotapb.RateLimit;
   writes: number;
   reads: number;
-  /** The remaining read-byte tokens. Negative after a large response, whose size is known only afterwards. */
+  /**
+   * The remaining tokens for read bytes. It goes negative after a large response, because the size is known only after the request
+   * is admitted.
+   */
   readBytes: number;
-  /** The remaining tokens for written bytes. Negative after a large write, so that a write above the rate can pass. */
+  /**
+   * The remaining tokens for written bytes. It goes negative after a large write, so that a single write larger than the rate can
+   * be admitted.
+   */
   writeBytes: number;
   /** The size of the latest response, as an estimate for the next. */
   responseBytes = 0;
@@ -89,7 +99,7 @@ class Budget {
     this.writeBytes -= requestBytesOf(request);
   }
 
-  /** Returns the rate that has no token for a request, if any. */
+  /** Returns the name of the rate whose tokens are used up and that blocks the request, or undefined if there is none. */
   exhaustedFor(request: ClientRequest): Rate | undefined {
     const { limit } = this;
     const isWrite = request.kind === "write";
@@ -100,7 +110,7 @@ class Budget {
   }
 }
 
-/** A limit that applies to a client, and the key of the budget that the client draws on. */
+/** A rate limit that applies to a client, and the key of the budget to which the client's requests are charged. */
 interface Match {
   readonly key: string;
   readonly limit: quotapb.RateLimit;
@@ -118,7 +128,7 @@ export class RateLimiter {
   #matches = new WeakMap<Client, readonly Match[]>();
   readonly #watchCounts = new Map<string, number>();
   #changeCount = -1;
-  /** The read bytes that a request was charged before its response, by budget. */
+  /** Map from a request to the read bytes that each budget was charged in advance for its response. */
   readonly #advances = new WeakMap<ClientRequest, Map<Budget, number>>();
 
   constructor(parts: RateLimiterParts) {
@@ -139,7 +149,7 @@ export class RateLimiter {
   readonly check = (request: ClientRequest): Refusal | Delay | undefined => {
     if (this.#parts.rules.rateLimits.size === 0 || request.isNested) return undefined;
     const { kind, client } = request;
-    // A v3 stream is checked for each watch that it creates.
+    // Opening a v3 watch stream is not limited. Instead, each watch that the stream creates is checked separately.
     if (kind !== "write" && !isRead(request)) return undefined;
     const tooManyWatches = kind === "watch" ? this.refusalOfWatch(client) : undefined;
     if (tooManyWatches !== undefined) return tooManyWatches;
@@ -148,11 +158,12 @@ export class RateLimiter {
     const budgets = this.#refilled(matches);
     const exemption = exemptionOf(request);
     if (exemption !== undefined && budgets.every(({ allowance }) => allowance[exemption] >= 1)) {
-      // Whether a release costs anything is known only from its result.
+      // Charge only a probe here. A release (a delete or unlock) is charged later, because its cost depends on whether it released
+      // anything.
       if (exemption === "probe") for (const { allowance } of budgets) allowance.probe--;
       return undefined;
     }
-    // A transaction that waits for read bytes must not block its client's other writes.
+    // Queue a transaction that waits for read bytes with the reads, so that it does not block its client's other writes.
     const asRead = kind !== "write" || budgets.some((budget) => budget.exhaustedFor(request) === "readBytes");
     return this.#parts.queue.request({
       lane: `${asRead ? "reads" : "writes"} of ${matches.map(({ key }) => key).join("\0")}`,
@@ -161,7 +172,10 @@ export class RateLimiter {
     });
   };
 
-  /** A `RequestObserver`: charges the size of a response, values that were written again, and a release that released nothing. */
+  /**
+   * A `RequestObserver` that charges the client's budgets for the size of the response, for values that `ignore_value` rewrote,
+   * and for a delete or unlock that released nothing.
+   */
   readonly observe = (request: ClientRequest, result: RequestResult): void => {
     const { code, responseBytes } = result;
     if (this.#parts.rules.rateLimits.size === 0 || code === grpcCodes.resourceExhausted) return;
@@ -183,7 +197,7 @@ export class RateLimiter {
     }
   };
 
-  /** Returns the refusal for a client that may not open one more watch. */
+  /** Returns a refusal if the client has reached its limit of open watches, or undefined if it may open another. */
   refusalOfWatch(client: Client): Refusal | undefined {
     if (this.#parts.rules.rateLimits.size === 0) return undefined;
     for (const { key, limit } of this.#limitsOf(client)) {
@@ -211,7 +225,10 @@ export class RateLimiter {
     return undefined;
   }
 
-  /** Like `#take`. A read is also charged for its estimated response, or else one token would release all reads that wait for bytes. */
+  /**
+   * Like `#take`, but also charges a read for its estimated response size. Otherwise a single token would release all reads that
+   * are waiting for the byte budget.
+   */
   #takeAfterWait(request: ClientRequest): Obstacle | undefined {
     const budgets = this.#refilled(this.#limitsOf(request.client));
     const obstacle = this.#take(request, budgets);
@@ -222,7 +239,10 @@ export class RateLimiter {
     return undefined;
   }
 
-  /** Charges values kept by `ignore_value`. Call it only after success, or the retry delay would reveal a forbidden value's size. */
+  /**
+   * Charges the write budget for the values that `ignore_value` rewrites. Call it only after the request succeeds, or the retry
+   * delay would reveal the size of a value that the client may not read.
+   */
   #chargeRewrites(request: ClientRequest): void {
     const matches = this.#limitsOf(request.client).filter(({ limit }) => limit.writeBytes > 0);
     if (matches.length === 0) return;
@@ -294,7 +314,7 @@ export class RateLimiter {
   }
 
   #countWatches(client: Client, change: number): void {
-    // Stale counts are rebuilt when they are next needed.
+    // If the rate limits have changed, skip the update. The counts are stale, and are rebuilt when they are next needed.
     if (this.#parts.rules.changeCount !== this.#changeCount) return;
     for (const { key } of this.#matchesOf(client)) {
       const count = (this.#watchCounts.get(key) ?? 0) + change;
@@ -304,7 +324,10 @@ export class RateLimiter {
   }
 }
 
-/** Returns whether a request is limited as a read. An HTTP watch is, because some routes ignore `wait` and respond at once. */
+/**
+ * Returns whether a request is rate-limited as a read. An HTTP watch counts as a read, because some routes ignore `wait` and
+ * respond at once.
+ */
 function isRead({ kind, api }: ClientRequest): boolean {
   return kind === "read" || (kind === "watch" && api === "http");
 }

@@ -1,9 +1,10 @@
 /**
- * Holds the requests that a rate limit or the memory limit cannot admit yet. Go's client does not retry `ResourceExhausted`, so a
- * request is refused only if waiting cannot help: the limit outlasts its deadline or `waitMsMax`, or the queue is full.
+ * Queues the requests that a rate limit or the memory limit cannot admit yet. The Go client does not retry `ResourceExhausted`, so
+ * a request is refused only if waiting cannot help: the wait would exceed the request's deadline or `waitMsMax`, or the queue is
+ * full.
  *
- * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other. A
- * lane may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
+ * Requests that wait for the same resource form a lane, which is served in order of arrival. Lanes do not block each other. A lane
+ * may hold only as many bytes as are still free, so a few flooding clients leave room for the others.
  */
 import { etcdError } from "@etcd-ts/proto";
 import type { Delay, Refusal } from "../../member/index.ts";
@@ -12,14 +13,17 @@ import type { Clock, Timer } from "../../ports/index.ts";
 const waitMsMax = 15_000;
 /** The maximum fraction of the time until its deadline that a request waits, so that the response still reaches the client in time. */
 const deadlineShare = 0.9;
-/** The maximum time between two attempts to admit the first request of a lane, because a limit can be raised or deleted. */
+/**
+ * Maximum time between two attempts to admit the first request of a lane. A request must be retried this often because its rate
+ * limit may be raised or deleted while it waits.
+ */
 const retryMsMax = 250;
 /** The estimated memory use of a waiting request in bytes, without its message. */
 const overheadBytes = 2048;
 
 /** The reason why a request cannot be admitted now. */
 export interface Obstacle {
-  /** The minimum time for which the obstacle will last. */
+  /** Minimum time until the request can be admitted. */
   readonly lastsMs: number;
   /** Counts the request as rejected, and returns the error for its client. */
   refuse(): Refusal;
@@ -30,7 +34,10 @@ export interface Demand {
   readonly lane: string;
   /** The size of the request, which stays in memory while it waits. */
   readonly sizeBytes: number;
-  /** Takes the resource and returns undefined, or takes nothing and returns the obstacle. */
+  /**
+   * Tries to acquire the resource that the request needs. Returns undefined on success; otherwise acquires nothing and returns the
+   * `Obstacle`.
+   */
   attempt(hasWaited: boolean): Obstacle | undefined;
 }
 
@@ -45,12 +52,12 @@ interface Lane {
   readonly name: string;
   readonly waiters: Set<Waiter>;
   bytes: number;
-  /** The obstacle of the first waiter, as of its last attempt. */
+  /** The reason why the lane's first request could not be admitted at its last attempt. */
   obstacle: Obstacle;
   retry: Timer | undefined;
 }
 
-/** The waiting requests of one member. */
+/** Queues the requests that a rate limit or the memory limit has delayed on this member. */
 export class WaitQueue {
   readonly #clock: Clock;
   readonly #bytesMax: number;
@@ -75,12 +82,15 @@ export class WaitQueue {
     return this.#delayedCount;
   }
 
-  /** Returns the memory that the requests of a lane hold. */
+  /** Returns the total size in bytes of the requests that wait in a lane. */
   bytesOf(lane: string): number {
     return this.#lanes.get(lane)?.bytes ?? 0;
   }
 
-  /** Takes the resource and returns undefined if it is free. Otherwise returns a `Delay`, which the caller must start in the same turn. */
+  /**
+   * Acquires the demanded resource and returns undefined if the resource is available. Otherwise returns a `Delay`, which the
+   * caller must start in the same event-loop turn.
+   */
   request(demand: Demand): Delay | undefined {
     const obstacle = this.#lanes.get(demand.lane)?.obstacle ?? demand.attempt(false);
     return obstacle && { start: (deadlineMs, done) => this.#add(demand, { obstacle, deadlineMs, done }) };

@@ -1,7 +1,8 @@
 /**
- * The last step before a forced start changes the log: consults the witness and the backup again, and fences the witness.
+ * Runs the last step of a quorum recovery before the log is changed: consults the witness and the backup again, and fences the
+ * witness.
  *
- * Invariant: a generation claims to lose nothing only if no witness can let another member commit afterwards.
+ * Invariant: a generation is recorded as lossless only if no witness can let another member commit afterwards.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -18,7 +19,7 @@ export interface ForcedStartPorts extends RecoveryPorts {
   readonly backup?: { readonly store: ObjectStore; readonly url?: string } | undefined;
 }
 
-/** A recovery that a start is about to carry out. */
+/** A quorum recovery that a starting member is about to carry out. */
 export interface ForcedRecovery {
   readonly survivor: Survivor;
   /** The request to carry out; undefined for `--force-new-cluster`. */
@@ -27,7 +28,7 @@ export interface ForcedRecovery {
   readonly hasMoved: boolean;
 }
 
-/** The loss that the new generation records, or the reason why the recovery must not happen. */
+/** The possible data loss that the new generation records, or the reason why the recovery is refused. */
 export type Clearance =
   | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
   | { readonly refusal: string };

@@ -1,4 +1,4 @@
-/** Finds the end of a survivor's continuous backup. It reads no data, so it needs no encryption key. */
+/** Finds the newest point in the surviving member's continuous backup. It reads no data, so it needs no encryption key. */
 
 import { within } from "../../lib/wait.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";

@@ -1,4 +1,7 @@
-/** Queries a survivor's witness for whether another member has continued alone, and whether it is still running. */
+/**
+ * Queries the surviving member's witness to find out whether another member has continued alone, and whether that member is still
+ * running.
+ */
 
 import { AssertionError } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
@@ -6,7 +9,7 @@ import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
-/** The time within which a running member renews its token and reads the witness record. It does both every 10 s. */
+/** Maximum time that a running member takes to renew its token and read the witness record. It does both every 10 s. */
 export const signOfLifeMs = 15_000;
 const pollMs = 1_000;
 
@@ -50,7 +53,8 @@ export async function withWitness<Result>(
   if (witness === undefined) return undefined;
   if (access === undefined) return new Error("this process has no access to stores");
 
-  // While the witness is idle, only an epoch that begins after the commit index can have left the survivor out.
+  // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed entries without
+  // the survivor.
   const epoch = witness.epoch || survivor.commit;
   const path = `${memberPaths(survivor).member}/witness-token`;
   try {

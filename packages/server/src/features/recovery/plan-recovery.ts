@@ -11,14 +11,20 @@ import type { Survivor } from "./survivor.ts";
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
 export const lossLevels = ["none", "possible", "likely"] as const;
 
-/** The consequences of a recovery from one state. */
+/** The consequences of a quorum recovery from the state of one surviving member. */
 export interface RecoveryPlan {
   /** The index and term of the last entry that is kept. */
   readonly index: number;
   readonly term: number;
-  /** The last index known to be committed. No write up to it is lost. A later leader may have replaced later entries. */
+  /**
+   * The last index known to be committed. No write up to this index is lost. The entries after it may have been replaced by a
+   * later leader.
+   */
   readonly commit: number;
-  /** Whether acknowledged writes after `commit` are lost. `likely` means that the witness or the backup shows further progress. */
+  /**
+   * How likely it is that acknowledged writes after `commit` are lost. `likely` means that the witness or the backup shows further
+   * progress.
+   */
   readonly loss: (typeof lossLevels)[number];
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];
@@ -26,7 +32,7 @@ export interface RecoveryPlan {
   readonly refusal: string | undefined;
 }
 
-/** The evidence beyond the survivor's own data, and the operator's choice. */
+/** The evidence from the witness and the backup, and whether the operator accepts data loss. */
 export interface Findings {
   readonly witness: WitnessFinding | undefined;
   readonly backup: BackupFinding | undefined;
@@ -70,7 +76,8 @@ function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan
   if (witness?.mayLackCommits === true) return "likely";
   if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
-  // A leader commits with the earlier voters until it has applied their change. Only the start of a witness epoch proves it was applied.
+  // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a witness epoch
+  // proves that the change was applied.
   const areVotersInForce = survivor.membership.voters.length === 1 || (survivor.witness?.epoch ?? 0) !== 0;
   return areVotersInForce ? "none" : "possible";
 }

@@ -9,16 +9,16 @@ import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { lossLevels, type RecoveryPlan } from "./plan-recovery.ts";
 
-/** An operator's request to recover from one state. IDs are hexadecimal. */
+/** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
 export interface RecoveryRequest {
   /**
-   * The `stateOf` text for which the loss was reported to the operator. If undefined, the next start binds the request to the
-   * state that it finds.
+   * The survivor's state (from `stateOf`) for which the possible data loss was reported to the operator. If undefined, the next
+   * start binds the request to the state that it finds.
    */
   readonly state?: string | undefined;
-  /** The ID of the generation to begin, by which a start recognizes an interrupted recovery. */
+  /** The ID of the generation that the recovery begins. A starting member uses the ID to recognize an interrupted recovery. */
   readonly generation?: string | undefined;
-  /** The loss that was reported to the operator; undefined if there was no report. */
+  /** The level of possible data loss that was reported to the operator; undefined if there was no report. */
   readonly loss?: RecoveryPlan["loss"] | undefined;
   readonly acceptsLoss?: boolean;
   /** The last token of the member that holds the witness, if that member had stopped renewing its token. */
@@ -31,7 +31,10 @@ export interface Locations {
   readonly backupUrl?: string | undefined;
 }
 
-/** Returns the stored request, if any. A malformed file gives a request that matches no state; an empty one (release 1.1) matches any. */
+/**
+ * Returns the stored recovery request, if any. For a malformed file, it returns a request that matches no survivor state. For an
+ * empty file, as release 1.1 wrote it, the request matches any state.
+ */
 export async function readRequest(disk: Disk, dataDir: string): Promise<RecoveryRequest | undefined> {
   const text = await readTextFile(disk, requestPath(dataDir));
   if (text === undefined) return undefined;
@@ -46,12 +49,12 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
   };
 }
 
-/** Stores a request atomically and durably. */
+/** Writes a recovery request to the data directory, atomically and durably. */
 export function writeRequest(disk: Disk, dataDir: string, request: RecoveryRequest): Promise<void> {
   return replaceTextFile(disk, { path: requestPath(dataDir), text: `${JSON.stringify(request)}\n` });
 }
 
-/** Removes the request durably. Returns whether there was one. */
+/** Removes the recovery request file durably. Returns whether the file existed. */
 export async function removeRequest(disk: Disk, dataDir: string): Promise<boolean> {
   if ((await disk.stat(requestPath(dataDir))) === undefined) return false;
 
@@ -73,13 +76,16 @@ export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: strin
   await replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` });
 }
 
-/** Returns the locations that the last start recorded. They are unset if it ran a release that did not record them. */
+/**
+ * Returns the WAL and backup locations that the member recorded at its last start. They are unset if that start ran a release that
+ * did not record them.
+ */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
   const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};
   return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]) };
 }
 
-/** Stores the locations of this start, unless they are unchanged. */
+/** Records the WAL and backup locations that this start uses, unless they are unchanged. */
 export async function recordLocations(disk: Disk, dataDir: string, { walDir, backupUrl }: Locations): Promise<void> {
   const known = await readLocations(disk, dataDir);
   if (known.walDir === walDir && known.backupUrl === backupUrl) return;

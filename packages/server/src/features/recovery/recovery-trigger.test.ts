@@ -29,7 +29,7 @@ test("a recover-quorum file on an empty volume is deleted at startup, and reques
   assert.equal(await touch(cluster, cluster.add("empty")).restart(), undefined);
 });
 
-test("a recover-quorum file is ignored if the WAL was written a minute after it", async () => {
+test("a recover-quorum file is ignored if the WAL was written a minute after the file was created", async () => {
   const cluster = await BareCluster.start(1);
   assert.equal(await touch(cluster, cluster.hosts[0]!, { ageMs: 60_000 }).restart(), undefined);
 });

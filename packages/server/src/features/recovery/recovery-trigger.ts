@@ -1,9 +1,10 @@
 /**
- * The file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the container's first
- * process holds the data, and leaves this file instead. If it contains `accept-data-loss`, it acts like that flag.
+ * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the
+ * container's first process locks the data directory, and creates this file instead. If the file contains `accept-data-loss`, it
+ * acts like that flag.
  *
- * Invariant: the file applies only to the state in which it was created. A start or a working quorum deletes it, and it is void
- * once the log has advanced.
+ * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a working
+ * quorum, and is invalid once the log has advanced.
  */
 import { waitMs, within } from "../../lib/wait.ts";
 import { catchUp, type Member, type MemberPorts, memberPaths } from "../../member/index.ts";
@@ -14,7 +15,7 @@ import type { Directories } from "./survivor.ts";
 
 const pollMs = 1_000;
 const quorumCheckMs = 2_000;
-/** The time after the file's creation in which a member that shuts down may still write its log. */
+/** Maximum time after the trigger file's creation during which a member that is shutting down may still write to its WAL. */
 const shutdownMs = 15_000;
 
 /** The I/O interfaces that the trigger needs. */
@@ -23,7 +24,7 @@ export interface TriggerPorts extends Pick<MemberPorts, "disk" | "clock" | "log"
   modifiedMs(path: string): Promise<number>;
 }
 
-/** Turns the file into a recovery request, or discards it. */
+/** Turns the `recover-quorum` file into a recovery request, or discards the file. */
 export class RecoveryTrigger {
   readonly #ports: TriggerPorts;
   readonly #directories: Directories;
@@ -35,7 +36,10 @@ export class RecoveryTrigger {
     this.#path = `${directories.dataDir}/recover-quorum`;
   }
 
-  /** Consumes the file, if it exists. Call it before every start, even on an empty volume. */
+  /**
+   * Turns the `recover-quorum` file, if it exists, into a recovery request or discards it. Call it before every start, even on an
+   * empty volume.
+   */
   async consume(): Promise<void> {
     const { disk } = this.#ports;
     const text = await readTextFile(disk, this.#path);
@@ -44,7 +48,8 @@ export class RecoveryTrigger {
     const obstacle = await this.#obstacle();
     if (obstacle !== undefined) return this.#discard(obstacle);
 
-    // Remove the file first: a request that is lost can be repeated, but one that takes effect twice splits the cluster.
+    // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice splits the
+    // cluster.
     await this.#remove();
     await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: text.trim() === "accept-data-loss" });
   }
@@ -54,7 +59,7 @@ export class RecoveryTrigger {
     for (; !member.stopping; await waitMs(this.#ports.clock, pollMs)) await this.discardIfQuorate(member);
   }
 
-  /** Discards the file if a quorum responds to the member. Call it before a shutdown too. Logs a failure of the disk. */
+  /** Deletes the `recover-quorum` file if a quorum responds to the member. Call it before a shutdown too. A disk error is only logged. */
   async discardIfQuorate(member: Member): Promise<void> {
     const { disk, clock, log } = this.#ports;
     try {

@@ -16,13 +16,13 @@ import {
 } from "./recovery-files.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
 
-/** The I/O interfaces of the command. */
+/** The I/O interfaces that `etcdutl recover-quorum` uses. */
 export interface RequestPorts extends RecoveryPorts {
-  /** Opens the archive at a URL. The command closes it. */
+  /** Opens the backup archive at a URL. `requestRecovery` closes it. */
   readonly openArchive?: ((url: string) => Promise<ObjectStore>) | undefined;
 }
 
-/** The arguments of the command. The locations default to those of the member's last start. */
+/** The arguments of `etcdutl recover-quorum`. The WAL and backup locations default to those of the member's last start. */
 export interface RecoveryOptions extends Locations {
   readonly dataDir: string;
   readonly once?: string | undefined;
@@ -47,9 +47,10 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
   const { request, ...result } = await prepare(ports, options);
   if (isDryRun) return result;
 
-  // Write the request before spending the token, so that a repeated command still works after a crash between the two.
+  // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash between the two
+  // steps.
   if (request !== undefined) await writeRequest(disk, dataDir, request);
-  // A refusal also uses up the token. Otherwise the command would take effect at some later start.
+  // A refused recovery also uses up the `--once` token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });
   return request === undefined ? result : { ...result, outcome: "scheduled" };
 }

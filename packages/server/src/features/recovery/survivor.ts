@@ -20,7 +20,7 @@ import { readTimelineRecord } from "../backup/index.ts";
 /** The data directory of a member, and its WAL directory if that is separate. */
 export type Directories = Pick<MemberOptions, "dataDir" | "walDir">;
 
-/** The stored state of a member, as a recovery would take it over. */
+/** The stored state of the surviving member, from which a quorum recovery would continue. */
 export interface Survivor extends Identity, Directories {
   readonly history: OwnHistory;
   /** The index and term of the last entry that a recovery keeps. */
@@ -34,13 +34,16 @@ export interface Survivor extends Identity, Directories {
   readonly witness: Membership["witness"];
   /** Whether the log is intact, no membership change is pending, and every majority of the voters includes this member. */
   readonly isInEveryMajority: boolean;
-  /** Whether the member waits for an operator, which means that its data may not be its cluster's latest. */
+  /** Whether the data directory is quarantined (waiting for an operator), which means that its data may not be its cluster's latest. */
   readonly isQuarantined: boolean;
   /** The timeline of the continuous backup, if the cluster has one. */
   readonly timeline: string | undefined;
 }
 
-/** Returns the stored state, or undefined if the store or the WAL is missing. The caller holds the lock. Rejects on corruption. */
+/**
+ * Returns the stored state of a stopped member, or undefined if the store or the WAL is missing. The caller must hold the data
+ * directory's lock. Rejects if the data is corrupt.
+ */
 export async function readSurvivor(
   ports: Pick<MemberPorts, "disk" | "openBackend">,
   { dataDir, walDir }: Directories,

@@ -1,8 +1,9 @@
 /**
- * The task of a replica's leader: reads the primary's archive and proposes it. It keeps no position of its own. Every round starts
- * from the replicated record, so a new leader, or a retry after any error, continues where the cluster is.
+ * The task of a replica's leader: reads the primary's archive and proposes its content. It keeps no position of its own. Every
+ * round starts from the replicated `ReplicaRecord`, so a new leader, or a retry after any error, continues from the cluster's
+ * current position.
  *
- * Commands are small, because Raft bounds the log in memory by its number of entries.
+ * Commands are kept small, because Raft bounds the log in memory by its number of entries.
  */
 
 import { replicapb } from "@etcd-ts/proto";
@@ -53,7 +54,7 @@ const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapTimeoutMs = 3_000;
 
-/** Follows the archive for one term of leadership, from `run` to `stop`. */
+/** Copies the primary's archive into the replica for one term of leadership, from `run` to `stop`. */
 export class ArchiveFollower {
   readonly #parts: ArchiveFollowerParts;
   #store: ObjectStore | undefined;
@@ -105,7 +106,7 @@ export class ArchiveFollower {
 
   async #round(): Promise<void> {
     const { source, machine, propose } = this.#parts;
-    // A checkpoint is installed only before the next entry is applied, so propose an empty command.
+    // A loaded checkpoint is installed just before the next entry is applied, so propose an empty command to trigger the install.
     if (machine.record?.isInstallDue === true) await propose([{}]);
     if (source === undefined)
       throw new Error("the leader was started without --replica-of: set that flag on every member");
@@ -156,13 +157,19 @@ export class ArchiveFollower {
     await propose([{ check }]);
   }
 
-  /** Omits checkpoints that are behind the replica, because clients rely on a revision that never decreases. */
+  /**
+   * Returns the checkpoints that are not behind the replica. Older ones are unusable, because clients rely on a revision that
+   * never decreases.
+   */
   #usable(checkpoints: readonly CheckpointInfo[]): CheckpointInfo[] {
     const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
   }
 
-  /** Returns whether the replica has the whole timeline. If it stays behind for `gapTimeoutMs`, loads a newer checkpoint or throws. */
+  /**
+   * Returns whether the replica has applied the whole timeline. If it has been stuck for `gapTimeoutMs`, loads a newer checkpoint,
+   * or throws if there is none.
+   */
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
     const { clock } = this.#parts;
     const { timeline } = primary;
@@ -248,7 +255,7 @@ export class ArchiveFollower {
       }
     }
 
-    // Detect undecodable content now: during the install it would stop every member.
+    // Decode the content now to detect corruption. During the install, undecodable content would stop every member.
     for await (const _ of decodeContent(proposed()).slices);
     if (machine.record?.partCount !== number)
       throw new Error(`a part of checkpoint ${name} was lost on its way to the log`);
@@ -258,7 +265,7 @@ export class ArchiveFollower {
   }
 }
 
-/** Splits a run of archived entries into commands. Each ends with the position after its last entry. */
+/** Splits a run of archived entries into commands. Each command ends with the archive position after its last entry. */
 function commandsOf({ entries, stamps }: EntryRun): Command[] {
   const commands: Command[] = [];
   let run: replicapb.ReplicaEntry[] = [];

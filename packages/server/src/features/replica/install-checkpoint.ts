@@ -95,7 +95,10 @@ async function* merged(
   yield { bucket: buckets.meta, entries: meta.sort((a, b) => compareBytes(a.key, b.key)) };
 }
 
-/** Returns whether a record of the primary's bucket "meta" describes its data, as compactions and quotas do. */
+/**
+ * Returns whether a record of the primary's "meta" bucket describes the data (as compaction and quota records do) rather than the
+ * primary cluster itself.
+ */
 function isSharedMeta(key: Uint8Array, own: readonly Extension[]): boolean {
   const name = keyString(key);
   return !own.some(({ keyPrefix }) => name.startsWith(keyPrefix)) && !ownMetaKeys.some((one) => equalBytes(one, key));

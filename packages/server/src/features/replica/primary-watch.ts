@@ -1,6 +1,6 @@
 /**
- * Derives from the primary's heartbeats when the archive is worth listing, up to when the replica is complete, and
- * whether its timeline is still the primary's.
+ * Uses the primary's heartbeats to decide when the archive must be listed again, up to what time the replica's data is complete,
+ * and whether the followed timeline is still the primary's.
  */
 import type { replicapb } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
@@ -21,28 +21,31 @@ import {
 /** The maximum time by which a primary's timestamp may be ahead of the local clock. A later timestamp is ignored. */
 export const clockSkewMsMax = 5_000;
 
-/** How often a timeline is listed in full while its heartbeats are absent or overdue. */
+/** Interval between full listings of a timeline's objects while its heartbeats are absent or overdue. */
 const blindListMs = 30_000;
 const lineageMsMax = 600_000;
-/** The maximum pause between comparisons of the timelines while the replica's timeline is not the default. */
+/** Maximum interval between comparisons of the archive's timelines while the replica follows one that is not the default. */
 const doubtMsMax = 60_000;
-/** The number of upload intervals without a response to a notice, after which the primary counts as having left the timeline. */
+/**
+ * Number of upload intervals after a `notice` heartbeat within which the primary must respond. After that, it counts as having
+ * left the timeline.
+ */
 const responseIntervals = 3;
 
-/** The result of comparing the replica's timeline with the others. */
+/** The result of comparing the timeline that the replica follows with the archive's other timelines. */
 interface Verdict {
   readonly problem?: string | undefined;
   /** Whether the timeline may hold entries of another copy of the primary. */
   readonly isForked?: boolean;
-  /** The timeline that the same cluster continues with another encryption key. */
+  /** The timeline on which the same cluster continues after a change of the encryption key. */
   readonly successor?: TimelineOverview | undefined;
 }
 
-/** Watches one timeline for a replica's leader. */
+/** Watches the primary's timeline in the archive for new data and for its end. It runs on the replica's leader. */
 export class PrimaryWatch {
   readonly timeline: Timeline;
   readonly #clock: Clock;
-  /** Whether the operator named a timeline, so that it need not be the default. */
+  /** Whether the operator chose the timeline explicitly, in which case it need not be the archive's default timeline. */
   readonly #isChosen: boolean;
   readonly #heartbeats: HeartbeatWatcher;
   #verdict: Verdict = {};
@@ -60,7 +63,7 @@ export class PrimaryWatch {
     this.#wroteMs = clock.nowMs();
   }
 
-  /** The primary's upload interval, or the default. */
+  /** The primary's upload interval, or a default of 1 s until a heartbeat has been read. */
   get intervalMs(): number {
     return this.#heartbeats.newest?.intervalMs ?? 1_000;
   }
@@ -71,12 +74,15 @@ export class PrimaryWatch {
     this.#comparison = { dueMs: 0, pauseMs: this.intervalMs / 2 };
   }
 
-  /** Records that the primary has uploaded a segment, so that more may follow without a heartbeat. */
+  /** Records that the primary has uploaded a segment. More segments may then follow without a heartbeat. */
   wrote(): void {
     this.#wroteMs = this.#clock.nowMs();
   }
 
-  /** Reads new heartbeats, and returns what must be listed. Throws if the timeline must not be followed any further. */
+  /**
+   * Reads new heartbeats, and returns which of the archive's objects must be listed again. Throws if the timeline must not be
+   * followed any further.
+   */
   async poll(): Promise<"none" | "segments" | "all"> {
     const before = this.#heartbeats.newest;
     const news = await this.#heartbeats.poll();
@@ -93,11 +99,11 @@ export class PrimaryWatch {
     const isActive = nowMs - this.#wroteMs <= (quietIntervals + 3) * this.intervalMs;
     if (this.#needsListing) return "all";
 
-    // A primary of a release before 1.0 writes no heartbeats.
+    // Without heartbeats, always list the segments, because a primary of a release before 1.0 writes no heartbeats.
     return isActive || this.#heartbeats.newest === undefined ? "segments" : "none";
   }
 
-  /** Records that the listing that `poll` requested has reached the end of the timeline. */
+  /** Records that the archive listing requested by `poll` has reached the end of the timeline. */
   listed(): void {
     if (this.#needsListing) this.#listedMs = this.#clock.nowMs();
     this.#needsListing = false;
@@ -110,7 +116,10 @@ export class PrimaryWatch {
     return new ArchiveError(`entries ${index + 1} to ${archived} are missing from timeline ${this.timeline.path}`);
   }
 
-  /** Returns the timeline that continues this one after a key change, once it has a checkpoint and this one has certainly ended. */
+  /**
+   * Returns the timeline that continues the current one after a change of the encryption key, once the new timeline has a
+   * checkpoint and the current one has certainly ended. Otherwise returns undefined.
+   */
   successor(): TimelineOverview | undefined {
     const { successor } = this.#verdict;
     return successor !== undefined && successor.checkpoints.length > 0 ? successor : undefined;
@@ -172,7 +181,10 @@ export class PrimaryWatch {
   }
 }
 
-/** Returns a key made of the heartbeat fields that affect which timeline is the default, to detect changes in them. */
+/**
+ * Returns a string built from the heartbeat fields that affect which timeline is the default. Comparing two such strings detects a
+ * change in those fields.
+ */
 function standingKeyOf(heartbeat: Heartbeat | undefined): string {
   const { header, problem, notice } = heartbeat ?? {};
   return [header?.outlived.at(-1), header?.choice?.number, problem, notice].join();

@@ -41,7 +41,7 @@ type ReplicaRecord = Readonly<replicapb.ReplicaRecord>;
 export class ReplicaMachine implements ExtensionState {
   /** Called after the `ReplicaRecord` has changed. */
   onChanged: () => void = () => {};
-  /** Counts the commands that requested a refresh since this process started. */
+  /** The number of applied commands that requested a refresh since this process started. */
   refreshCount = 0;
   readonly #state: CoreState;
   readonly #extensions: Extensions;
@@ -61,7 +61,7 @@ export class ReplicaMachine implements ExtensionState {
     return this.#record;
   }
 
-  /** The error for the cluster's own writes; undefined unless it is a replica that has not been promoted. */
+  /** The error that rejects client writes while the cluster is an unpromoted replica; otherwise undefined. */
   get readOnlyRefusal(): EtcdError | undefined {
     return this.#refusal;
   }
@@ -85,7 +85,7 @@ export class ReplicaMachine implements ExtensionState {
     this.#set(stored && replicapb.ReplicaRecord.decode(stored));
   }
 
-  /** Applies a `ReplicaCommand`. Throws an `EtcdError`, on every member, if it is invalid in the current state. */
+  /** Applies a `ReplicaCommand`. If the command is invalid in the current state, throws an `EtcdError` on every member. */
   apply(payload: Uint8Array, by: Requester): void {
     const { load, part, install, run, check, promote, bumpRevision, refresh } =
       replicapb.ReplicaCommand.decode(payload);
@@ -131,7 +131,8 @@ export class ReplicaMachine implements ExtensionState {
         index++;
       }
     } finally {
-      // An entry of a newer release stops the member. After its upgrade, the run continues from there.
+      // Record how far the run got, because an entry from a newer release stops the member. After the member is upgraded, the run
+      // continues from that position.
       if (index < end.index) this.#store({ ...record, position: { ...position, index } });
     }
 
@@ -230,7 +231,7 @@ export const replicaExtension: Extension<ReplicaMachine> = {
   open: (core, extensions) => new ReplicaMachine(core, extensions),
 };
 
-/** Applies an entry of the primary. A rejection is not an error: the primary has rejected it too. */
+/** Applies an entry of the primary. A request that the state machine rejects is not an error, because the primary rejected it too. */
 function applyEntry(machine: StateMachine, entry: Entry): void {
   if (entry.type !== EntryType.normal) machine.applyChange(decodeCommittedChange(entry));
   else if (entry.data.length > 0) machine.apply(entry);

@@ -11,7 +11,10 @@ import { type Backend, type BackendEntry, type Bucket, buckets } from "../../por
 const encoder = new TextEncoder();
 const pageEntries = 1_000;
 
-/** The buckets that describe one cluster. A replica has its own, and stores the primary's separately to apply the primary's entries. */
+/**
+ * The buckets that describe a cluster itself. A replica has its own, and stores a separate copy of the primary's, which it needs
+ * to apply the primary's entries.
+ */
 export const clusterBuckets: readonly Bucket[] = [
   buckets.alarm,
   buckets.cluster,
@@ -34,7 +37,7 @@ export function primaryKey(bucket: Bucket, key: Uint8Array): Uint8Array {
   return joined([encoder.encode(`replica/primary/${bucket}/`), key]);
 }
 
-/** Returns the primary's `clusterBuckets` as a backend for `Membership` and `Alarms`. */
+/** Returns a backend for `Membership` and `Alarms` that reads and writes the replica's copy of the primary's `clusterBuckets`. */
 export function primaryBuckets(backend: Backend): Pick<Backend, "get" | "put" | "delete" | "slice"> {
   return {
     get: (bucket, key) => backend.get(buckets.meta, primaryKey(bucket, key)),
@@ -42,7 +45,7 @@ export function primaryBuckets(backend: Backend): Pick<Backend, "get" | "put" | 
     delete: (bucket, key) => backend.delete(buckets.meta, primaryKey(bucket, key)),
     slice(bucket, range) {
       const prefix = primaryKey(bucket, new Uint8Array(0));
-      // `0` is the character after `/`.
+      // `0` is the character after `/`, so the default end key sorts after all keys with the bucket's prefix.
       const end = range.end ? primaryKey(bucket, range.end) : encoder.encode(`replica/primary/${bucket}0`);
       const entries = backend.slice(buckets.meta, { ...range, start: primaryKey(bucket, range.start), end });
       return entries.map(({ key, value }): BackendEntry => ({ key: key.subarray(prefix.length), value }));

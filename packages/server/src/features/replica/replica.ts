@@ -1,4 +1,7 @@
-/** A member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of client requests. */
+/**
+ * Implements a member's role in a replica cluster: startup, following the archive as leader, status, promotion, and the refusal of
+ * client requests.
+ */
 
 import { type EtcdError, etcdError, replicapb, wrapInternalRequest } from "@etcd-ts/proto";
 import { required } from "../../lib/assert.ts";
@@ -45,14 +48,14 @@ export class Replica implements Service {
     return record === undefined ? this.#source !== undefined : !record.isPromoted;
   }
 
-  /** Installs a checkpoint of the primary once all its parts are applied. */
+  /** Installs a checkpoint of the primary once the log entries with all its parts have been applied. */
   beforeEntry(): Promise<void> | undefined {
     return this.#machine.blocksEntries ? installCheckpoint(this.#member.local) : undefined;
   }
 
   /**
-   * Makes a new cluster a replica if this member has a source. Resolves once there is data to serve, or a problem to report. Rejects
-   * if the cluster has data of its own. Call it after the member has caught up.
+   * Makes a new cluster a replica if this member was started with `--replica-of`. Resolves once there is data to serve, or a
+   * problem to report. Rejects if the cluster has data of its own. Call it after the member has caught up.
    */
   async ready(): Promise<void> {
     const { ports, lifetime } = this.#member;
@@ -77,7 +80,7 @@ export class Replica implements Service {
     this.#follow();
   }
 
-  /** Returns whether the cluster is a replica that was promoted at this point of its primary's archive. */
+  /** Returns whether the cluster is a replica that was promoted at the given timeline and index of its primary's archive. */
   isPromotedFrom({ timeline, index }: TimelineParent): boolean {
     const { source, position } = this.#machine.record ?? {};
     return source?.timeline === timeline && position?.index === index;
@@ -123,14 +126,17 @@ export class Replica implements Service {
     const state = this.isReadOnly ? replicaState : isPromoted === true ? "promoted" : "none";
 
     const nowMs = this.#member.ports.clock.wallMs();
-    // A timestamp in the future is not trusted.
+    // Ignore a timestamp that is further in the future than clock skew can explain.
     const sinceMs =
       nowMs - Math.max(0, ...[lastChangeMs, idleAtMs].filter((timeMs) => timeMs <= nowMs + clockSkewMsMax));
     const lagMs = state === "following" ? Math.max(0, sinceMs) : 0;
     return { state, timeline: source?.timeline ?? "", revision, lastChangeMs, lagMs, problem, primaryMayRun };
   }
 
-  /** Makes the cluster writable; unless `force` is set, only after it has everything in the archive. Has no effect a second time. */
+  /**
+   * Makes the replica cluster writable. Unless `force` is set, first waits until it has applied everything in the archive. Has no
+   * effect if it is already promoted.
+   */
   async promote(by: Requester, { force, bumpRevision }: replicapb.ReplicaPromoteRequest): Promise<void> {
     const replica = this.#machine;
     await ended((done) => this.#member.requests.reads.add(done));
@@ -152,7 +158,7 @@ export class Replica implements Service {
     const record = () => required(this.#machine.record, "a replica keeps its record");
     if (!record().isPromoted) await this.#propose({ refresh: true });
 
-    // Wait for two checks, because the next one to finish may have begun before this call.
+    // Wait for two status checks, because the next check to finish may have begun before this call.
     const wanted = record().checkCount + 2;
     for (;;) {
       const { isPromoted, checkCount, problem } = record();
@@ -171,7 +177,7 @@ export class Replica implements Service {
     }
   }
 
-  /** Proposes a command of any size: the primary may accept larger requests than this cluster. */
+  /** Proposes a command without a size limit, because the primary may accept larger requests than this cluster does. */
   #propose(
     command: Command,
     { by, isWanted }: { readonly by?: Requester; readonly isWanted?: () => boolean } = {},
@@ -217,7 +223,10 @@ export class Replica implements Service {
     );
   }
 
-  /** Returns the refusal for a write, or for most requests until the first checkpoint is installed, as the replica has no users yet. */
+  /**
+   * Returns the refusal for a request that the replica cannot serve, or undefined. Writes are always refused. Most other requests
+   * are refused until the first checkpoint is installed, because the replica has no users yet.
+   */
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {
     const refuse = ({ grpc, text }: EtcdError): Refusal => ({ code: grpc, message: text });
     if (kind === "write" || kind === "keepAlive") return refuse(etcdError("readOnlyReplica"));

@@ -43,7 +43,7 @@ for (const when of ["while the members run", "when the members start"]) {
   });
 }
 
-test("a lost folder archive is rebuilt once the operator creates the folder that the error names", async () => {
+test("a lost backup archive on a file share is rebuilt once the operator creates the folder that the error names", async () => {
   const { archive, cluster, errorsAfter } = await setUp();
   const folder = formatId(cluster.leader!.member!.clusterId);
   archive.objects.clear();

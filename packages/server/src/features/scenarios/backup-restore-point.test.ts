@@ -90,7 +90,7 @@ test("a restore to a time after the end of the archive gives the newest point wi
 
 for (const offsetMs of [hourMs, -hourMs]) {
   for (const span of ["part of a segment", "segments", "snapshots"]) {
-    test(`a clock that is ${offsetMs > 0 ? "ahead" : "behind"} for ${span} affects only restores to times in that period`, async () => {
+    test(`a clock that is ${offsetMs > 0 ? "ahead" : "behind"} for the duration of ${span} affects only restores to times in that period`, async () => {
       const { host, archive, clock, write, settle } = await fixture(span === "snapshots" ? 500 : undefined);
       const before = await write();
       await write();
@@ -134,7 +134,7 @@ async function prunedAt(suffix: string): Promise<WatchedArchive> {
 }
 
 for (const suffix of [".checkpoint", ".part", ".segment"]) {
-  test(`restore and verify continue from a newer snapshot if retention deletes the ${suffix} that they read`, async () => {
+  test(`restore and verify continue from a newer snapshot if retention deletes the ${suffix} file that they are reading`, async () => {
     const restored = await prunedAt(suffix);
     const verified = await prunedAt(suffix);
     const expired = await prunedAt(suffix);

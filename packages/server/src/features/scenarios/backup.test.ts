@@ -206,7 +206,7 @@ test("the parts of a failed snapshot are deleted, and the snapshot is retried", 
   );
 });
 
-test("an archive that was deleted is rebuilt", async () => {
+test("the backup rebuilds its archive after all objects in it are deleted", async () => {
   const { archive, start } = await fixture();
   const { write, settle } = await start();
   await write(5).then(settle);

@@ -36,7 +36,7 @@ test("while a quota exists, messages are accepted only from members that are kno
   assert.deepEqual(fence.filter(votes), votes);
 });
 
-test("a member that cannot enforce quotas is sent a snapshot only by the leader, once no quota exists, and again only after a delay", () => {
+test("only the leader sends a snapshot to a member that cannot enforce quotas, only once no quota exists, and at most once per 10 s", () => {
   const { leader, state, clock, sent, fence } = fixture();
   fence.paused(4n);
   leader.isSelf = false;

@@ -31,7 +31,7 @@ async function start(cluster: FakeCluster, roots: readonly (InitialRoot | undefi
   for (const [at, host] of hosts.entries()) await run(cluster, host, roots[at]);
 }
 
-/** Waits until all members have published, and fails if one does so without authentication. */
+/** Waits until all members have published their client URLs, and fails if a member does so while authentication is disabled. */
 function untilSecured(cluster: FakeCluster): Promise<void> {
   return cluster.until(() => {
     const published = cluster.hosts.map(memberOf).filter(hasPublished);

@@ -65,7 +65,7 @@ test("while an entry is applied in slices, reads and hashKv() see the state befo
 });
 
 for (const log of ["Raft", "a journal"]) {
-  test(`on ${log}, timeToLive() never returns a lease's keys from the middle of a sliced entry`, async () => {
+  test(`on ${log}, timeToLive() never returns a lease's keys as they are in the middle of an entry that is applied in slices`, async () => {
     const cluster = await (log === "Raft" ? FakeCluster.start(3, options) : new FakeJournalCluster(options).found(3));
     const members = cluster.hosts.map(({ member }) => member!);
     await cluster.finish(Promise.all(members.map((member) => member.published())));
@@ -171,7 +171,7 @@ async function startWithBackup(snapshotIntervalMs: number) {
   return { host, archive, member };
 }
 
-test("the revisions around an entry applied in slices are all restorable, and a restore to a time during it gives the state before it", async () => {
+test("each revision before and after an entry applied in slices is restorable, and a restore to a time between slices excludes the entry", async () => {
   const { host, archive, member } = await startWithBackup(200);
   const toTimeMs = host.clock.wallMs();
   await host.until(() => member.backupStatus()!.lastSnapshot?.revision === 5);

@@ -66,7 +66,7 @@ class Site {
 }
 
 for (const victim of ["leader", "follower"]) {
-  test(`after the loss of the ${victim}, the survivor writes the witness record once, and the witness is ready once both run`, async () => {
+  test(`after the loss of the ${victim}, the survivor writes the witness record once, and the witness is ready again when both members run`, async () => {
     const site = await new Site().found(2);
     await site.expect(/^ready$/);
     const host = site.cluster.hosts.find((one) => (one === site.cluster.leader) === (victim === "leader"))!;

@@ -34,7 +34,7 @@ const instantClock: Clock = {
   },
 };
 
-/** The objects that members upload, and the warnings of the restores from them. */
+/** An in-memory backup archive. It holds the objects that members upload, and collects the warnings of restores from them. */
 export class MemoryArchive {
   readonly objects = new Map<string, Uint8Array>();
   readonly warnings: string[] = [];
@@ -60,12 +60,12 @@ export class MemoryArchive {
     return listTimelines(this.connect());
   }
 
-  /** Restores a point into a new store in memory. For `historyMax`, see `ReplayParts`. */
+  /** Restores `target` from the archive into a new in-memory store. For `historyMax`, see `ReplayParts`. */
   restore(target: ArchiveTarget = {}, historyMax?: number): Promise<Replay> {
     return this.restoreInto(new MemoryBackend(), { ...target, historyMax });
   }
 
-  /** Like `restore`, into a given store. */
+  /** Like `restore`, but restores into the given backend. */
   async restoreInto(
     backend: Backend,
     { historyMax, ...target }: ArchiveTarget & { historyMax?: number | undefined },

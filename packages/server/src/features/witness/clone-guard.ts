@@ -1,8 +1,8 @@
 /**
- * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so only its age
- * distinguishes it: each member keeps replacing a random token, first in its data directory and then, by
- * compare-and-swap, in the store. A member that does not know the store's token is an outdated copy, or sees an
- * outdated copy of the store. Of two copies, at most one can go on renewing the token.
+ * Keeps a copy of a data directory from using the original's witness. A copy has the same IDs, so it can be recognized only by
+ * being out of date: each member keeps replacing a random token, first in its data directory and then, by compare-and-swap, in the
+ * store. A member that does not know the store's token is an outdated copy, or sees an outdated copy of the store. Of two copies,
+ * at most one can keep renewing the token.
  */
 
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
@@ -15,7 +15,10 @@ interface Tokens {
   readonly next: string | undefined;
 }
 
-/** The maximum number of rounds in `renew`. It may need one each for an interrupted renewal, the new token, and a lost response. */
+/**
+ * Maximum number of rounds in `renew`. It may need one round to finish an interrupted renewal, one to write the new token, and one
+ * after a lost response.
+ */
 const roundsMax = 4;
 
 /** Renews and verifies one member's token in one witness store. */
@@ -26,7 +29,7 @@ export class CloneGuard {
   readonly #path: string;
   #tokens: Tokens | undefined;
 
-  /** `path` is the member's file for the tokens. */
+  /** `path` is the local file in which this member stores its witness tokens. */
   constructor(place: WitnessPlace, { disk, path }: { readonly disk: Disk; readonly path: string }) {
     this.#place = place;
     this.#name = objectName(place, "token");
@@ -34,7 +37,10 @@ export class CloneGuard {
     this.#path = path;
   }
 
-  /** Replaces the token with one that no copy knows. Rejects with the `WitnessError` `cloned` if the store's token is unknown. */
+  /**
+   * Replaces the member's token with a new one that no copy of the data directory knows. Rejects with the `WitnessError` `cloned`
+   * if the store has a token that this member does not know.
+   */
   async renew(): Promise<void> {
     const { store, random } = this.#place;
     let drawn: string | undefined;
@@ -42,7 +48,7 @@ export class CloneGuard {
       const { token, version, tokens } = await this.#read();
       if (token === drawn) return;
       let { next } = tokens;
-      // An earlier write of `next` may still arrive, so it is repeated until the store has it.
+      // An earlier write of the token `next` may still reach the store, so keep writing the same token until the store has it.
       if (next === undefined || token === next) {
         next = drawn = formatId(random.uint64());
         const text = `${formatId(this.#place.witnessId)} ${token} ${next}\n`;
@@ -66,7 +72,7 @@ export class CloneGuard {
     const before = this.#tokens;
     const stored = await store.read(this.#name);
     const token = new TextDecoder().decode(stored?.bytes);
-    // A renewal may have run during the read.
+    // Use the latest `#tokens`, because a renewal may have changed them during the read.
     const tokens = this.#tokens;
     if ([before.held, tokens.held, tokens.next].includes(token)) return { token, version: stored?.version, tokens };
     if (stored === undefined) throw new WitnessError("missing", `${this.#name} at ${store.url} is missing`);

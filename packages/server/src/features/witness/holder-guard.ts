@@ -19,7 +19,10 @@ const retryMs = 2_000;
 const readMsMax = 5_000;
 /** How long a read of the record remains valid as evidence for accepting a voter with a short log. */
 const clearanceMs = 5_000;
-/** The number of election timeouts within which any running voter will have campaigned. */
+/**
+ * Number of election timeouts after a start during which this member prefers an ordinary election to the witness. Any running
+ * voter campaigns within that time.
+ */
 const deferenceTimeouts = 3;
 
 /**
@@ -28,17 +31,23 @@ const deferenceTimeouts = 3;
  */
 type Standing = "unread" | "unknown" | "current" | "outdated";
 
-/** Screens the election messages that reach a member with a witness. */
+/**
+ * Filters the election messages that reach a member of a cluster with a witness, so that a holder with lost or outdated data
+ * cannot cause data loss.
+ */
 export class HolderGuard {
   readonly #member: Member;
   readonly #link: WitnessLink;
   readonly #monitor: () => WitnessMonitor | undefined;
   #standing: Standing = "unread";
-  /** The voters with a short log whose votes wait for a read of the record. */
+  /** The voters whose log is suspiciously short. Their votes are dropped until the witness record has been read. */
   readonly #suspects = new Set<bigint>();
   #cleared = { ids: new Set<bigint>(), untilMs: 0 };
   #problem = "";
-  /** The time until which a member that has had no leader since it started does not use the witness while a majority is connected. */
+  /**
+   * The time until which this member waits for an ordinary election instead of using the witness. It applies only while the member
+   * has had no leader since it started and a majority is connected.
+   */
   #defersUntilMs: number;
   #dueMs = Number.NEGATIVE_INFINITY;
 
@@ -60,7 +69,8 @@ export class HolderGuard {
     const member = this.#member;
     const { clock } = member.ports;
 
-    // Prefer an ordinary election: unlike the witness, a voter compares logs, and so notices a disk reverted since the last check.
+    // Prefer an ordinary election. Unlike the witness, a voter compares logs, so it notices if this member's disk was reverted since
+    // the last check.
     const isMajorityConnected = () => 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
     while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected())
       await waitMs(clock, member.options.heartbeatMs);
@@ -71,13 +81,16 @@ export class HolderGuard {
     };
   }
 
-  /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
+  /**
+   * Returns whether a peer's message may be passed to the Raft core. Dropping one is safe, because a candidate repeats an election
+   * whose messages were lost.
+   */
   #admits({ type, from, index, reject }: Message): boolean {
     const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
     if (!isVote && type !== MessageType.vote && type !== MessageType.preVote) return true;
     if (this.#standing === "unread" || this.#standing === "outdated") return false;
 
-    // A vote carries the index after the voter's last entry, or 0 from earlier releases.
+    // In a vote response, `index` is the voter's last log index plus one. Earlier releases send 0.
     if (!isVote || reject || index === 0 || index > this.#link.epoch) return true;
     if (this.#cleared.ids.has(from) && this.#member.ports.clock.nowMs() < this.#cleared.untilMs) return true;
 
@@ -85,7 +98,10 @@ export class HolderGuard {
     return false;
   }
 
-  /** Reads the witness if the state of this member or a voter is in doubt, and stops a holder that was fenced. */
+  /**
+   * Reads the witness record if this member or another voter may have outdated data. Also stops this member if it holds the
+   * witness and a quorum recovery has fenced the witness.
+   */
   tick(): void {
     const { leaderId, ports } = this.#member;
     const monitor = this.#monitor();
@@ -100,7 +116,8 @@ export class HolderGuard {
     if (isHolding && monitor.record !== undefined && isFenced(monitor.record)) return this.#stopFenced(monitor.record);
 
     const isUnsettled = this.#standing === "outdated" || (this.#standing !== "current" && leaderId === 0n);
-    // A virtual machine that was reverted together with its memory cannot otherwise detect that it is outdated.
+    // A holder also rereads the witness if the monitor reports a problem. That is the only way for a virtual machine that was reverted
+    // together with its memory to detect that it is outdated.
     const hasDoubt = isUnsettled || this.#suspects.size > 0 || (isHolding && monitor.problem !== "");
     if (!hasDoubt || ports.clock.nowMs() < this.#dueMs) return;
 
@@ -125,7 +142,8 @@ export class HolderGuard {
     if (record !== undefined) this.#judgeSelf(record, { isCopy: found?.isCopy === true });
     else if (this.#standing === "unread") this.#standing = "unknown";
 
-    // With two voters, both had the epoch's first entry, so a short log proves data loss. With more, a voter may merely lag.
+    // With two voters, both had the witness epoch's first entry, so a shorter log proves data loss. With more voters, one may merely
+    // lag, so fall back to the last known record if the witness could not be read.
     const known = record ?? (member.membership.voters.length > 2 ? (monitor.record ?? "free") : undefined);
     const isCleared = (id: bigint) =>
       known === "free" || (known !== undefined && !isFenced(known) && !this.#isHeldBy(known, id));
@@ -140,11 +158,13 @@ export class HolderGuard {
     const { memberId, term, leaderId, isLeader, events } = this.#member;
     const wasOutdated = this.#standing === "outdated";
 
-    // A member's term is durable before it writes the record.
+    // A member persists its term before it writes the record, so a higher term in the record means that this data directory is
+    // outdated.
     const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term);
     this.#standing = isOutdated ? "outdated" : "current";
 
-    // Report only after two such reads, since one may be cached, and not while another member leads, since it has all commits.
+    // Report only after two consecutive reads find this member outdated, because one read may be cached. Do not report while another
+    // member is the leader, because that leader has all committed entries.
     if (!isOutdated || !wasOutdated || (leaderId !== 0n && !isLeader)) return;
     this.#report(
       `member ${this.#nameOf(memberId)} has committed alone, and this data directory is an older copy of its data`,
@@ -153,7 +173,10 @@ export class HolderGuard {
     events.superseded.emit({ code: "reverted-holder", reason: this.#problem, loses, mayKeepData: false });
   }
 
-  /** Returns whether `id` holds the witness. In a later epoch even a released record counts, because that epoch's voters may differ. */
+  /**
+   * Returns whether member `id` holds the witness. A record from a later epoch counts even if it is released, because that epoch's
+   * voters may differ.
+   */
   #isHeldBy(record: WitnessRecord, id: bigint): boolean {
     const { epoch } = this.#link;
     if (record.writer !== id || epoch === 0) return false;

@@ -10,13 +10,16 @@ import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts"
 
 const racerCount = 4;
 
-/** One of the member's objects for the probe. */
+/** An object in the witness store on which this member runs the probe. */
 interface Target {
   readonly place: WitnessPlace;
   readonly name: string;
 }
 
-/** Rejects with the `WitnessError` `unsafe` if the store breaks a condition. Any other rejection is worth a retry. */
+/**
+ * Tests the store's conditional writes, and rejects with the `WitnessError` `unsafe` if the store violates a write condition.
+ * After any other rejection, the probe may be retried.
+ */
 export async function probeStore(place: WitnessPlace): Promise<void> {
   const name = objectName(place, "probe");
 
@@ -45,7 +48,10 @@ async function probeObject(target: Target, falseCondition: "If-None-Match" | "an
   if (stored?.version !== current.version) throw unsafe(target, "it stored a write that it had rejected");
 }
 
-/** Sends conflicting writes together, and returns the object that results. */
+/**
+ * Sends concurrent writes with the same expected version, and returns the stored object afterwards. Throws if the store accepts
+ * more than one of them or otherwise mishandles them.
+ */
 async function race(target: Target, expected: string | undefined): Promise<VersionedObject> {
   const { store } = target.place;
   const writes = await Promise.all(Array.from({ length: racerCount }, () => write(target, expected)));

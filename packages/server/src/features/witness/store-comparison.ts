@@ -19,7 +19,7 @@ import { WitnessRecord } from "./witness-record.ts";
 
 const peerTimeoutMs = 2_000;
 
-/** One member's comparison of its store with those of the other voters. */
+/** Checks that this member and the other voters all use the same witness store. */
 export class StoreComparison {
   readonly #member: Member;
   readonly #place: WitnessPlace;
@@ -78,7 +78,10 @@ export class StoreComparison {
     }
   }
 
-  /** Returns the checksum of a member's token. Rejects without a valid record: such a store grants no vote, so it is not a second witness. */
+  /**
+   * Returns the checksum of a member's token. Rejects if the store has no valid witness record, because such a store grants no
+   * vote and so cannot act as a second witness.
+   */
   async readToken(memberId: bigint): Promise<Uint8Array> {
     const place = this.#place;
     const name = objectName({ ...place, memberId }, "token");
@@ -102,7 +105,7 @@ export class StoreComparison {
     ]);
     this.#responded = ids.filter((_, at) => responses[at] !== undefined);
 
-    // A voter that cannot read its store now makes its own comparison once it can.
+    // Skip a voter that cannot read its witness store at the moment. It makes its own comparison once it can.
     for (const [at, id] of ids.entries()) {
       const response = responses[at];
       if (response?.status !== statuses.ok) continue;

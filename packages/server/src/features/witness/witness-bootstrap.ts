@@ -7,7 +7,10 @@ const retryMs = 2_000;
 /** The extra delay before a follower's attempt. Followers try too, because the leader may lack the flag or the credentials. */
 const followerDelayMs = 10_000;
 
-/** Tries to set one witness until the cluster has any. Every attempt uses the same ID, so failures leave at most one folder behind. */
+/**
+ * Keeps trying to set the witness of `--witness-url` until the cluster has a witness. Every attempt uses the same witness ID, so
+ * failures leave at most one folder behind.
+ */
 export class WitnessBootstrap {
   /** Why `--witness-url` has not taken effect; empty once the cluster has had a witness. */
   problem = "it has not been set yet";
@@ -23,7 +26,7 @@ export class WitnessBootstrap {
     this.#setFirst = setFirst;
   }
 
-  /** Starts an attempt if one is due. */
+  /** Starts an attempt to set the witness, if one is due. */
   tick(): void {
     const { ports, membership, leaderId, isLeader } = this.#member;
     if (this.problem === "") return;

@@ -25,7 +25,7 @@ const placeOf = (store: MemoryWitnessStore, memberId = 1n) => ({
   memberId,
 });
 
-/** Returns an empty data directory, or a copy of one. */
+/** Returns a disk with an empty data directory, or with a copy of the token file of `original`. */
 async function newDisk(original?: Disk): Promise<Disk> {
   const disk = new FakeDisk({ random });
   await disk.mkdir("/data");

@@ -1,6 +1,6 @@
 /**
- * A member's client for one witness. The record is updated only after the store has passed the probe in this process, and only while the
- * member's token shows that it is no clone.
+ * A member's client for one witness. The record is updated only after the store has passed the probe in this process, and only
+ * while the member's token shows that the member is not a clone.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Disk } from "../../ports/index.ts";
@@ -19,21 +19,21 @@ export class WitnessClient {
   /** The result of `probeStore`. A store that failed is never probed again, because a store with a race condition sometimes passes. */
   #probe: "due" | "passed" | WitnessError = "due";
 
-  /** `path` is the member's file for its token. */
+  /** `tokenFile` is the local file in which this member stores its witness token. */
   constructor(place: WitnessPlace, tokenFile: { readonly disk: Disk; readonly path: string }) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
     this.#guard = new CloneGuard(place, tokenFile);
   }
 
-  /** Whether the store has passed the probe, so that an update starts no check. */
+  /** Whether the store has passed the probe, in which case `update` does not run `check` first. */
   get isProbed(): boolean {
     return this.#probe === "passed";
   }
 
   /**
-   * Rehearses an update by reading the record and renewing the token, and calls `onRehearsed`. Then probes the store
-   * if that is due, and returns the record's payload. A call during a running check gets that check's result.
+   * Checks that an update would work (a rehearsal) by reading the record and renewing the token, and calls `onRehearsed`. Then
+   * probes the store if a probe is due, and returns the record's payload. A call during a running check gets that check's result.
    */
   check(onRehearsed = () => {}): Promise<Uint8Array> {
     this.#checking ??= this.#check(onRehearsed).finally(() => {
@@ -48,7 +48,7 @@ export class WitnessClient {
     return { payload, isCopy };
   }
 
-  /** Applies a step to the record: see `WitnessRecord.update`. */
+  /** Updates the witness record with `step`, after checking that the store is safe to use. See `WitnessRecord.update`. */
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
     assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
@@ -57,7 +57,8 @@ export class WitnessClient {
 
   async #check(onRehearsed: () => void): Promise<Uint8Array> {
     if (this.#probe instanceof WitnessError) throw this.#probe;
-    // In this order, nothing is written to a folder that is not mounted, and a clone does not disturb the original's probe.
+    // Read the record first, then renew the token, then probe. That way nothing is written to a folder that is not mounted, and a
+    // cloned member does not disturb the original member's probe.
     const payload = await this.#record.read();
     await this.#guard.renew();
     onRehearsed();

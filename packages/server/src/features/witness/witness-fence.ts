@@ -1,7 +1,8 @@
 /**
- * The use of a witness by a forced recovery (ADR 0033): finds out whether another member has committed alone, and retires the record.
+ * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then fence the
+ * witness.
  *
- * Invariants: the fence replaces only the record that was consulted, and a copy of a data directory never writes it.
+ * Invariants: the fence replaces only the record that was consulted, and a copy of a data directory never writes the fence.
  */
 import {
   decodeWitnessRecord,
@@ -27,7 +28,7 @@ export interface WitnessEvidence {
   readonly mayLackCommits: boolean;
   /** The member that may be committing without the survivor. Its token changes for as long as it runs. */
   readonly holder: { readonly id: bigint; readonly token: string } | undefined;
-  /** The ID of the member whose own recovery has already fenced the witness, unless that member is the survivor. */
+  /** The ID of another member whose quorum recovery has already fenced the witness; undefined if there is none. */
   readonly rivalId: bigint | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * The graceful shutdown of a voter. It asks the leader to hold the witness, and stays until that is done, so commits do not pause for
- * an election timeout. A leader does the same after it has transferred its leadership. Safety does not depend on any of this.
+ * Hands over to the witness during the graceful shutdown of a voter. The voter asks the leader to hold the witness, and keeps
+ * running until that is done, so that commits do not pause for an election timeout. A leader does the same after it has
+ * transferred its leadership. Safety does not depend on the handover.
  */
 import { waitMs } from "../../lib/wait.ts";
 import type { Member } from "../../member/index.ts";
@@ -13,7 +14,7 @@ const handoverMsMax = 5_000;
 const peerTimeoutMs = 1_000;
 const pollMs = 20;
 
-/** Both sides of the handover: the member that stops, and its leader. */
+/** Implements both sides of the witness handover at a graceful shutdown: that of the member that stops, and that of its leader. */
 export class WitnessHandover {
   readonly #member: Member;
   #phase: "running" | "departing" | "failed" = "running";
@@ -23,7 +24,10 @@ export class WitnessHandover {
     this.#member = member;
   }
 
-  /** Resolves once the cluster commits without this member, or when that cannot be arranged. Never rejects. */
+  /**
+   * Announces this member's shutdown to the leader. Resolves once the cluster can commit without this member, or when that cannot
+   * be arranged. Never rejects.
+   */
   async depart(): Promise<void> {
     const { clock, log } = this.#member.ports;
     if (this.#phase === "failed") return;
@@ -53,7 +57,8 @@ export class WitnessHandover {
 
   /** Returns the response to another member's announcement that it is shutting down. */
   serve(sender: bigint, monitor: WitnessMonitor): PeerResponse {
-    // When all members stop together, no member holds the witness, so that either half of the voters can restart alone.
+    // Refuse while this member is stopping too. If all members stop together, none should hold the witness, so that either half of the
+    // voters can restart alone.
     if (this.#phase !== "running") return responseOf("unable");
 
     if (this.#member.cluster.witness?.announceDeparture(sender) === true) return responseOf("ok");

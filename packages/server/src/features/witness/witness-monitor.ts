@@ -1,6 +1,7 @@
 /**
- * Keeps the store of one witness setting open, checks it, and remembers the last result. A check rehearses a failover: it makes the
- * same round trips, in a fraction of the time that a failover has for them, and the other voters must read what it wrote.
+ * Keeps the store of one witness setting open, checks it, and remembers the last result. A check simulates a failover. It makes
+ * the same round trips, which must finish in a fraction of the time that a failover allows, and the other voters must be able to
+ * read what it wrote.
  */
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../../lib/assert.ts";
@@ -20,7 +21,10 @@ const retryIntervalMs = 2_000;
 
 /** The lower bound of the timeout for an update of the witness record. It applies however short the election timeout is. */
 export const updateTimeoutMs = 10_000;
-/** The time limit of a check's rehearsal. The rest of `updateTimeoutMs` is headroom for a conflict, a retry or a slower store. */
+/**
+ * Maximum time that a check's trial update (two reads and a write) may take. The rest of `updateTimeoutMs` is headroom for a
+ * conflict, a retry or a slower store.
+ */
 const rehearsalMsMax = updateTimeoutMs / 4;
 const slowProblem = `the store is too slow for a dependable failover: two reads and a write took more than ${rehearsalMsMax / 1000} s`;
 
@@ -42,7 +46,7 @@ export function placeOf(
   return { store, witnessId, clusterId, memberId, random: ports.random };
 }
 
-/** One member's connection to one witness. */
+/** Holds one member's connection to one witness, and checks the witness periodically. */
 export class WitnessMonitor {
   readonly setting: WitnessSetting;
   /** The reason why the member cannot use the witness; empty if the last check succeeded. */
@@ -131,7 +135,10 @@ export class WitnessMonitor {
     }
   }
 
-  /** Reads another member's token for its `StoreComparison`. Resolves with undefined if this member cannot use the store. */
+  /**
+   * Reads the token of another member, which that member needs for its `StoreComparison`. Resolves with undefined if this member
+   * cannot use the witness store.
+   */
   async readToken(memberId: bigint): Promise<Uint8Array | undefined> {
     if (!this.#isAccessible) return undefined;
     return await this.#comparison?.readToken(memberId).catch(() => undefined);
@@ -146,8 +153,8 @@ export class WitnessMonitor {
   }
 
   /**
-   * Schedules a check for the next tick if this member has newly written the record as its holder. The check replaces the
-   * member's token, so that every earlier copy of the data directory is detected as outdated.
+   * Schedules a check for the next tick if this member has just written the record as the holder of the witness. The check
+   * replaces the member's token, so that every earlier copy of the data directory is detected as outdated.
    */
   #checkAfterHold(): void {
     const { record } = this;

@@ -5,13 +5,16 @@ import type { Member } from "../../member/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 
-/** The witness's sections of the peer report: `checked` checks the witness first, and `last` is as of the last check. */
+/**
+ * The witness's sections of the peer report. `checked` checks the witness before it reports, and `last` reports the result of the
+ * last check.
+ */
 export const witnessSections = {
   checked: { name: "witness", olderPath: "/raft/witness", codec: witnesspb.WitnessReport },
   last: { name: "witness-last", codec: witnesspb.WitnessReport },
 } as const;
 
-/** The routes on the peer port. Release 1.1 has neither. */
+/** The witness's routes on the peer port. Release 1.1 serves none of them. */
 export const witnessRoutes = {
   /** Returns the checksum of the sender's token, as the receiver reads it from the store. */
   read: { method: "POST", path: "/raft/witness/read" },

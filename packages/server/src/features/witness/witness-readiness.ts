@@ -1,7 +1,7 @@
 /**
- * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a restarted member
- * passes only once it could take over. Load balancers also use `/readyz`, so a half of the voters that serves alone passes.
- * An outage of the store does not fail a member that has used it since its start.
+ * The `witness` check of `/readyz`. A rolling restart stops the next member when this one is ready, so a restarted member passes
+ * only once it could take over. Load balancers also use `/readyz`, so the check passes if half of the voters are serving without
+ * the other half. An outage of the witness store does not fail the check on a member that has used the store since it started.
  */
 import type { witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
@@ -12,7 +12,7 @@ import { connectedVoters, isInHalf, witnessSections } from "./witness-peers.ts";
 
 const peerTimeoutMs = 4_000;
 
-/** The messages of a failed check. `/readyz` needs no login, so they name neither the store nor its errors. */
+/** The messages of a failed readiness check. `/readyz` is unauthenticated, so they name neither the witness store nor its errors. */
 const reasons = {
   unusable: 'this member cannot use the witness yet; run "etcdctl witness status"',
   unreleased: "the leader has not released the witness yet, so this member could not take over",
@@ -29,7 +29,10 @@ export class WitnessReadiness {
     this.#member = member;
   }
 
-  /** Resolves with the reason for failing, or undefined. The monitor is undefined while `--witness-url` has not taken effect. */
+  /**
+   * Resolves with the reason why the readiness check fails, or undefined if it passes. `monitor` is undefined until
+   * `--witness-url` has taken effect.
+   */
   async whyNotReady(monitor: WitnessMonitor | undefined): Promise<string | undefined> {
     const member = this.#member;
     if (!isInHalf(member)) return undefined;
@@ -39,7 +42,10 @@ export class WitnessReadiness {
     return reason;
   }
 
-  /** A leader fails the check only until its first witness update ends. Otherwise a store outage would leave no member ready. */
+  /**
+   * Returns why this member is not ready as the leader, or undefined if it is ready. A leader fails the check only until its first
+   * witness update ends. Otherwise an outage of the witness store would leave no member ready.
+   */
   #asLeader(monitor: WitnessMonitor | undefined): string | undefined {
     if (this.#hasPassed || monitor === undefined || monitor.hasUpdateFailed) return undefined;
 

@@ -19,7 +19,10 @@ const payloadAt = 32;
 const checksumBytes = 4;
 const attemptsMax = 8;
 
-/** Returns the next payload, or undefined to leave the record unchanged. It is called again after each conflict, so it must be pure. */
+/**
+ * Computes the witness record's next payload from the current one, or returns undefined to leave the record unchanged. It is
+ * called again after each write conflict, so it must be pure.
+ */
 export type RecordStep = (payload: Uint8Array) => Uint8Array | undefined;
 
 interface StoredRecord {
@@ -51,8 +54,9 @@ export class WitnessRecord {
   }
 
   /**
-   * Applies a step atomically, and returns the resulting payload. If the step returned a payload, it was current and durable at some
-   * moment of the call. If the step returned undefined, the result may be stale. After a rejection, the step may still take effect.
+   * Applies `step` to the record atomically, and returns the resulting payload. If the step returned a payload, that payload was
+   * current and durable at some moment during the call. If the step returned undefined, the result may be stale. If the call
+   * rejects, the step may still take effect.
    */
   async update(step: RecordStep): Promise<Uint8Array> {
     const { store, random } = this.#place;

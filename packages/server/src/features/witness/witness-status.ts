@@ -1,4 +1,4 @@
-/** The state of a witness, from the reports of the voters. `ready` needs evidence from every one of them. */
+/** Derives the state of a witness from the voters' reports. The state is `ready` only if every voter's report confirms it. */
 import type { witnesspb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 

@@ -17,7 +17,7 @@ import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
 import { assessWitness } from "./witness-status.ts";
 
-/** The time limits of a check and of a peer's report. Each is below the default timeout of `etcdctl`. */
+/** Timeouts for checking the witness and for fetching a peer's report. Each is below the default timeout of `etcdctl`. */
 const checkMsMax = 3_500;
 const reportMsMax = 4_200;
 const urlLengthMax = 2_048;
@@ -31,7 +31,7 @@ export interface WitnessOptions {
 
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
 
-/** The witness of a member's cluster. It does nothing while no witness is set. */
+/** The service that manages the witness of a member's cluster. It does nothing while no witness is set. */
 export class Witness implements Service {
   readonly #member: Member;
   /** The link to Raft; undefined with a journal. */
@@ -165,7 +165,7 @@ export class Witness implements Service {
     return { state, problems, url: setting.url, folder: folderOf(setting.id) };
   }
 
-  /** Probes the store, creates a new record in it, and makes that the cluster's witness. Rejects with an `EtcdError`. */
+  /** Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Rejects with an `EtcdError`. */
   async set(url: string): Promise<void> {
     if (this.#isSetting) throw refused("another request to set it is in progress");
     this.#isSetting = true;
@@ -203,7 +203,10 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  /** Returns the link to Raft. Throws unless a majority is connected, because the change would otherwise only time out. */
+  /**
+   * Returns the `WitnessLink` through which a change is proposed. Throws unless a majority of the voters is connected, because the
+   * change would otherwise just time out.
+   */
   #linkForChange(): WitnessLink {
     const { membership, memberId, cluster } = this.#member;
     if (this.#link === undefined) throw refused("the cluster uses a PostgreSQL journal, which needs no quorum");

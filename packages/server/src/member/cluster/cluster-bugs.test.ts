@@ -172,7 +172,7 @@ test("a learner whose peer URLs change stays a learner on every member (etcd-io/
   assert.match(String(promoted), /in sync with leader/, "it is a learner still, so only not ready");
 });
 
-/** Stops a member gracefully, or by a power loss, after which it replays part of its log. */
+/** Restarts a member after a graceful shutdown (`inOrder`), or else after a power loss, which makes it replay part of its log. */
 async function restart(cluster: BareCluster, host: BareClusterHost, inOrder: boolean): Promise<void> {
   const { member } = host;
   await cluster.until(() => member!.appliedIndex === cluster.leader!.member!.appliedIndex);

@@ -25,7 +25,7 @@ export interface ExtensionFenceParts {
 const warningIntervalMs = 60_000;
 const snapshotIntervalMs = 10_000;
 
-/** Drops Raft messages from members that lack an extension, while it is in use. */
+/** Drops Raft messages from members that do not support an extension, while that extension is in use. */
 export class ExtensionFence {
   readonly #parts: ExtensionFenceParts;
   #warnedMs = Number.NEGATIVE_INFINITY;
@@ -45,7 +45,10 @@ export class ExtensionFence {
     return messages.filter((message) => !this.#isFenced(message));
   }
 
-  /** Sends a snapshot to a peer whose replication paused before an extension entry, unless the peer lacks an extension in use. */
+  /**
+   * Sends a snapshot to a peer whose replication has paused at an extension entry that the peer cannot apply. Sends nothing while
+   * the peer lacks an extension that is still in use.
+   */
   paused(to: bigint): void {
     const { memberId, leader, snapshots, clock } = this.#parts;
     if (!leader.isSelf || this.#missingAt(to) !== undefined) return;
@@ -61,7 +64,10 @@ export class ExtensionFence {
 
   readonly #isFenced = ({ from }: Message): boolean => this.#missingAt(from) !== undefined;
 
-  /** Returns the fence of an extension that is in use, and that the peer is not known to have. */
+  /**
+   * Returns the `fence` descriptor of an extension that is in use and that the peer is not known to support; undefined if there is
+   * none.
+   */
   #missingAt(id: bigint) {
     return this.#parts.extensions.fenceAgainst(this.#parts.network.releaseOf(id)?.extensions);
   }

@@ -1,8 +1,8 @@
 /**
  * Decides what a member does when a peer reports that the member was removed (ADR 0033).
  *
- * Invariant: a member leaves for another generation only if that one descends from its own, and either has all of the member's client
- * writes or was begun by an operator who accepted their loss.
+ * Invariant: a member leaves its generation for another only if the other generation descends from the member's own, and either
+ * has all of the member's client writes or was begun by an operator who accepted their loss.
  */
 import { ExtensionRequest } from "@etcd-ts/proto";
 import { type Entry, EntryType, type MemoryStorage } from "@etcd-ts/raft";
@@ -18,7 +18,10 @@ export interface OwnHistory {
   readonly membership: { readonly generations: readonly Generation[] };
 }
 
-/** `leave`: the member is removed. `ignore`: the peer is outdated. `wait`: an operator must choose between two histories. */
+/**
+ * What a member does when a peer reports its removal. `leave`: the member really was removed. `ignore`: the peer is outdated.
+ * `wait`: an operator must choose between two histories.
+ */
 export type RemovalVerdict =
   | { readonly action: "leave" | "ignore" }
   | { readonly action: "wait"; readonly reason: string };
@@ -40,7 +43,10 @@ const housekeeping: ReadonlySet<string | undefined> = new Set([
   "downgradeInfoSet",
 ]);
 
-/** Decides how to react to a peer's report that this member was removed. A peer that sends no lineage is trusted. */
+/**
+ * Decides how to react to a peer's report that this member was removed. A peer that sends no lineage (its list of generations) is
+ * trusted.
+ */
 export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined): RemovalVerdict {
   const theirs = parseLineage(peerLineage);
   if (theirs === undefined) return { action: "leave" };
@@ -77,12 +83,13 @@ export function entriesAfter(raftLog: MemoryStorage, index: number): readonly En
   return entries;
 }
 
-/** Returns whether a log has a client write that a generation lacks, or is compacted too far to rule that out. */
+/** Returns whether the Raft log has a client write that the generation `branch` lacks, or is compacted too far to rule that out. */
 export function hasWritesBeyond(
   { raftLog, appliedIndex }: Omit<OwnHistory, "membership">,
   branch: Pick<Generation, "index" | "term" | "commit" | "loss">,
 ): boolean {
-  // If both logs have an entry of the same term, they agree up to the earlier of the two. Otherwise, only up to the commit index.
+  // If this log's entry at `overlap` has the branch's term, both logs agree up to that index. Otherwise they are known to agree only
+  // up to the branch's commit index.
   const overlap = Math.min(branch.index, raftLog.lastIndex());
   const shared = raftLog.term(overlap) === branch.term ? overlap : branch.commit;
   if (raftLog.firstIndex() > shared + 1 || appliedIndex > Math.max(shared, raftLog.lastIndex())) return true;

@@ -64,7 +64,8 @@ export class LeaseCalls {
    */
   async renewHere(id: bigint): Promise<RenewedHere> {
     const { lessor } = this.#parts;
-    // An unknown lease must wait for `confirmLeadership`, because an entry that is not applied yet may grant it.
+    // The faster `confirmQuorum` is only for a known lease with a short TTL. An unknown lease must wait for `confirmLeadership`,
+    // because an entry that is not applied yet may grant it.
     const confirmed =
       (lessor.isShort(id) ? this.#parts.confirmQuorum?.() : undefined) ?? this.#parts.confirmLeadership();
     if (!(await lessor.clock.during(confirmed))) return "notLeader";
@@ -131,8 +132,9 @@ export class LeaseCalls {
   }
 
   /**
-   * Returns the result of an attempt, or undefined as soon as another member leads. A leader that is paused, or whose disk hangs, would
-   * hold the request until its timeout, and with it all later responses of the client's stream.
+   * Resolves with the result of `attempt`, or with undefined as soon as another member becomes the leader. Otherwise a leader that
+   * is paused, or whose disk hangs, would block the request until its timeout, and with it all later responses on the client's
+   * stream.
    */
   #underThisLeader<T>(attempt: Promise<T>): Promise<T | undefined> {
     const { clock } = this.#parts;

@@ -172,12 +172,12 @@ export class MemberCluster {
     this.#removal?.cancel();
   }
 
-  /** Sets the handler that sees each request on the peer port first. */
+  /** Sets the handler that is offered each request on the peer port first, before the built-in handlers. */
   serve(handler: MemberPeers["handler"]): void {
     this.#peers.handler = handler;
   }
 
-  /** Sets the filter that sees each Raft message from a peer first. */
+  /** Sets the filter that each Raft message from a peer must pass before it reaches the Raft core. */
   filterMessages(filter: MessageFilter): void {
     this.#peers.filter = filter;
   }
@@ -247,7 +247,7 @@ export class MemberCluster {
     const others = this.#known.filter(({ id }) => id !== memberId);
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;
 
-    // A joining member receives all data anyway. Avoid needless hash requests: etcd reads its whole store for each.
+    // A joining member receives all data anyway. Avoid needless hash requests, because Go etcd reads its whole store for each one.
     if (hasServed || core.local.options.initialClusterState === "existing") return;
     if (others.every(({ id }) => network.releaseOf(id)?.isOurs === true)) return;
 

@@ -13,7 +13,7 @@ for (const [kind, type] of [
   ["proposal", MessageType.prop],
   ["numbered forward", forwardTypes.forward],
 ] as const)
-  test(`a leader appends a member's ${kind}, but drops that of a sender outside the member list`, async (t) => {
+  test(`a leader appends a ${kind} from a cluster member, but drops one from a sender that is not in the member list`, async (t) => {
     const starts = t.mock.method(MemberPeers.prototype, "start");
     const cluster = await BareCluster.start(3);
     await cluster.until(() => cluster.leader !== undefined);

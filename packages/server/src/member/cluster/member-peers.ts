@@ -113,8 +113,9 @@ export class MemberPeers implements PeerReceiver {
   }
 
   /**
-   * Returns whether a message carries proposals of a sender that is not in the member list, such as a member that has joined a clone
-   * of this cluster. A real member learns its leader from the leader's own messages, so the leader has applied its addition.
+   * Returns whether a message carries proposals from a sender that is not in the member list, such as a member that has joined a
+   * clone of this cluster. A real member is never mistaken for one: it forwards proposals only after it has heard from the leader,
+   * so the leader has already applied its addition.
    */
   #isForeignProposal({ type, from }: Message): boolean {
     const isProposal = type === MessageType.prop || type === forwardTypes.forward;

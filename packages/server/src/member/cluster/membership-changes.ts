@@ -25,7 +25,7 @@ import {
 } from "../../state/membership/index.ts";
 import type { MemberCounters } from "../member-metrics.ts";
 
-/** Minimum connection age for a peer to count as healthy. */
+/** Minimum time for which a peer must have been connected to count as healthy. */
 const healthIntervalMs = 5_000;
 /** A learner is in sync when its match index reaches this fraction of the leader's. */
 const readyShare = 0.9;
@@ -41,7 +41,7 @@ export type ProposedChange = Omit<ConfChange, "id"> & { readonly isWanted?: (() 
 export interface ChangeOptions {
   /** Whether the leader itself decided on the change. Such a change fails instead of being retried under another leader or membership. */
   readonly isAutomatic?: boolean;
-  /** The recorded cause of a removal. Default: `automatic` or `operator`, as `isAutomatic` says. */
+  /** The cause to record for a removal. Default: `automatic` if `isAutomatic` is set, and otherwise `operator`. */
   readonly cause?: RemovalCause | undefined;
 }
 
@@ -91,7 +91,10 @@ export class MembershipChanges {
     return members instanceof Error ? members : { member, members };
   }
 
-  /** Adds a learner under the ID that it chose, as an automatic change of this leader. A learner does not affect the quorum. */
+  /**
+   * Adds a learner under the member ID that the learner chose itself, as an automatic change of this leader. A learner does not
+   * affect the quorum.
+   */
   addLearner(member: ReadonlyMember): Promise<ChangeOutcome> {
     const change = { type: ConfChangeType.addLearnerNode, nodeId: member.id, context: encodeMember(member) };
     return this.#parts.configure({ ...change, isWanted: this.#guard({ isAutomatic: true }) });

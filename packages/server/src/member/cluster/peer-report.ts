@@ -1,8 +1,10 @@
 /**
- * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a request names the
- * sections that it needs, because some take I/O to produce. A report changes no data, and holds no secret and no key.
+ * The report that each member serves to its peers about itself. Each feature declares a typed section of it, and a request names
+ * the sections that it needs, because some take I/O to produce. Serving a report changes no data, and a report contains no secrets
+ * and no keys.
  *
- * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that lacks the report.
+ * Release 1.1 has one route for each section instead. Those routes are still served, and are requested from a peer that does not
+ * serve the report.
  */
 import { reportpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -25,7 +27,7 @@ export interface SectionCodec<Value> {
   /** The Content-Type of responses at `olderPath`, if it is not protobuf. */
   readonly contentType?: string;
   encode(value: Value): Uint8Array;
-  /** Throws or returns undefined if the bytes are malformed. */
+  /** Decodes a section. Throws or returns undefined if the bytes are malformed. */
   decode(bytes: Uint8Array): Value | undefined;
 }
 
@@ -72,7 +74,7 @@ export class PeerReport {
     this.#author = author;
   }
 
-  /** Adds a section. `read` is called for each request that names it. */
+  /** Registers a section of the peer report. `read` is called for each request that asks for the section. */
   provide<Value>({ name, olderPath, codec }: ReportSection<Value>, read: () => Value | Promise<Value>): void {
     assert(!this.#providers.has(name), "a section has one provider");
 

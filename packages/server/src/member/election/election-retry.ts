@@ -25,7 +25,7 @@ export interface ElectionRetryParts {
   readonly options: Pick<MemberOptions, "electionMs" | "preVote">;
   /** Returns the leader's ID, or 0n if there is no leader. */
   leaderId(): bigint;
-  /** Whether this member is a voter. */
+  /** Returns whether this member may campaign, which is the case if it is a voter. */
   mayStand(): boolean;
   campaign(): void;
 }

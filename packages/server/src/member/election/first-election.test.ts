@@ -45,7 +45,7 @@ test("members that are connected to a quorum without a leader campaign in the or
   assert.deepEqual(stood, [[410], [460], [510]]);
 });
 
-test("a member campaigns early with one of two peers connected, and does not wait for the disconnected peer's turn", () => {
+test("if one of two peers is connected, a member campaigns early, without waiting for the disconnected peer's turn to campaign", () => {
   const { clock, facts } = started({ memberId: 3n, active: [2n] });
   clock.advance(1_000);
   assert.deepEqual(facts.stoodMs, [60]);

@@ -15,7 +15,10 @@ import { electionTicks, type MemberOptions } from "../member-options.ts";
 
 const lookEveryMs = 10;
 const looksMax = 500;
-/** Delay between the campaigns of successive members, as a fraction of the election timeout. A fast election finishes within it. */
+/**
+ * Delay between the campaigns of successive members, as a fraction of the election timeout. It is long enough for a fast election
+ * to finish.
+ */
 const turnPerElection = 0.05;
 /** Minimum number of connected peers before the election timer is advanced. It applies only without pre-vote. */
 const peersMin = 2;

@@ -53,9 +53,9 @@ export class LeaderHistory {
   }
 
   /**
-   * Waits through a leadership transfer or an election. Call it while there is no leader. Calls `resume` once there is a leader, or one
-   * election timeout after the previous leader was lost. Returns false, and never calls `resume`, if that time has already passed,
-   * this member has never had a leader, or `waitingMax` calls are waiting.
+   * Waits for a leadership transfer or an election to finish. Call it while there is no leader. Calls `resume` once there is a
+   * leader, or one election timeout after the previous leader was lost. Returns false, and never calls `resume`, if that time has
+   * already passed, this member has never had a leader, or `waitingMax` calls are waiting.
    */
   awaitLeader(resume: () => void): boolean {
     if (!this.#expectsLeader || this.#waiting.length >= waitingMax) return false;

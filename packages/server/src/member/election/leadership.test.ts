@@ -76,7 +76,7 @@ test("leadership goes to the voter that has been connected longest, if all have 
   assert.deepEqual([state.transfers, state.leader], [[2n], 2n]);
 });
 
-test("a voter with more committed entries is preferred to one that has been connected longer", async () => {
+test("as the next leader, a voter with more committed entries is preferred to one that has been connected longer", async () => {
   const { state, matches, leadership, finish } = fixture();
   matches.set(2n, 99);
   await finish(leadership.transferToSuccessor());
@@ -94,7 +94,7 @@ test("leadership never goes to a disconnected member or a learner", async () => 
   assert.deepEqual([state.transfers, state.leader], [[3n], 1n]);
 });
 
-test("if a transfer does not finish within an election timeout, the next candidate is tried", async () => {
+test("if a leadership transfer does not finish within an election timeout, the next candidate is tried", async () => {
   const { state, clock, obedient, leadership, finish } = fixture();
   obedient.delete(2n);
   await finish(leadership.transferToSuccessor());

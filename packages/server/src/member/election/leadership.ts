@@ -72,8 +72,8 @@ export class Leadership {
 
   /**
    * Moves leadership away from a member that is about to be removed, if it is the leader. Otherwise its peers would ignore it
-   * after the removal and have no leader for an election timeout. A member that removes another one takes over leadership itself.
-   * A failed transfer is not an error.
+   * after the removal and have no leader for an election timeout. If the removed member is not this member, this member takes over
+   * leadership itself. A failed transfer is not an error.
    */
   async release(id: bigint): Promise<void> {
     const { memberId, membership, clock, electionMs, leaderId, transfer } = this.#parts;

@@ -12,7 +12,7 @@ import type { CheckParts, PeerHash } from "./peer-hashes.ts";
 /** Compares compaction hashes across members, skipping revisions on which all have already agreed. */
 export class CompactHashCheck {
   readonly #parts: CheckParts;
-  /** The newest revision that all members agreed on. */
+  /** The newest revision at which all members had the same hash. */
   #checkedRevision = 0;
 
   constructor(parts: CheckParts) {

@@ -54,7 +54,7 @@ async function startWith(keys: number, hosts: number, options: Parameters<typeof
 const raised = ({ member }: BareClusterHost) => member!.alarms.get(AlarmType.NONE);
 const follower = (cluster: BareCluster) => cluster.hosts.find((host) => host !== cluster.leader)!;
 
-test("--corrupt-check-time: a corrupt follower raises an alarm that blocks writes, across restarts, until it is disarmed", async () => {
+test("with --corrupt-check-time, a corrupt follower causes an alarm that blocks writes, across restarts, until it is disarmed", async () => {
   const cluster = await startWith(10, 3, { corruptCheckMs: 1_000 });
   const bad = follower(cluster);
   const { memberId } = bad.member!;
@@ -76,7 +76,7 @@ test("--corrupt-check-time: a corrupt follower raises an alarm that blocks write
   await propose(cluster, good.member!, put("a"));
 });
 
-test("--corrupt-check-time: a leader that differs from all others raises the alarm for itself", async () => {
+test("with --corrupt-check-time, a leader whose hash differs from all others raises the CORRUPT alarm for itself", async () => {
   const cluster = await startWith(10, 3, { corruptCheckMs: 30_000 });
   const bad = follower(cluster);
   const { memberId } = bad.member!;
@@ -89,7 +89,7 @@ test("--corrupt-check-time: a leader that differs from all others raises the ala
   assert.deepEqual(raised(bad), [{ memberId, alarm: AlarmType.CORRUPT }]);
 });
 
-test("if the data of the members of a two-member cluster differs, the CORRUPT alarm has member ID 0, as neither can be blamed", async () => {
+test("if the two members of a cluster have different data, the CORRUPT alarm has member ID 0, because there is no majority", async () => {
   const cluster = await startWith(10, 2, { corruptCheckMs: 1_000 });
   await damage(cluster, follower(cluster));
   await cluster.until(() => cluster.hosts.every((host) => raised(host).length > 0));

@@ -10,7 +10,10 @@ import { findOutvoted } from "./outvoted.ts";
 import type { CheckParts, MemberHash, PeerHash } from "./peer-hashes.ts";
 
 interface Comparison {
-  /** The leader's hash at the revision requested from the peers. `later` is its hash after they responded. */
+  /**
+   * `asked` is the leader's own hash at the revision that it requested from the peers. `later` is the leader's hash after the
+   * peers responded.
+   */
   readonly asked: HashKv;
   readonly later: HashKv;
   readonly answers: readonly (PeerHash & { readonly found: MemberHash })[];

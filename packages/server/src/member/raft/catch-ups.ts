@@ -17,7 +17,7 @@ export interface CatchUpsParts {
   isFarBehind(id: bigint): boolean;
 }
 
-/** The peers for which the in-memory log must not be compacted. */
+/** Tracks the peers that are receiving a snapshot or catching up after one, for which the in-memory log must not be compacted. */
 export class CatchUps {
   readonly #parts: CatchUpsParts;
   readonly #transfers = new Map<bigint, { readonly beganMs: number; endedMs: number }>();

@@ -25,7 +25,10 @@ async function started(count: number): Promise<BareCluster> {
 interface Removal {
   readonly removed: "leader" | "follower";
   readonly asked: "survivor" | "removed member";
-  /** The ordinal of the survivor's disk operation at which its power is cut. If the removal ends earlier, the cut follows it. */
+  /**
+   * The number of the survivor's disk operation at which its power is cut. If the removal finishes before that operation, the
+   * power is cut after the removal.
+   */
   readonly operation: number;
 }
 
@@ -62,7 +65,7 @@ async function removeWithPowerCut({ removed, asked, operation }: Removal): Promi
 
 for (const removed of ["follower", "leader"] as const) {
   for (const asked of ["survivor", "removed member"] as const) {
-    test(`the last member survives a power cut at any point of the ${removed}'s removal, requested at the ${asked}`, async () => {
+    test(`the remaining member survives a power cut at any point of the ${removed}'s removal, when the request is sent to the ${asked}`, async () => {
       let operation = 1;
       while (await removeWithPowerCut({ removed, asked, operation })) operation++;
       assert.ok(operation > 2, `the removal took ${operation - 1} disk operations`);

@@ -26,12 +26,12 @@ export interface ChangeCommitsParts {
 }
 
 /**
- * Tracks the membership changes that no durable commit index covers yet, and limits the Raft core's commit index to just below
- * the first.
+ * Tracks the membership changes that no durable commit index covers yet, and limits the Raft core's commit index to just below the
+ * first such change.
  */
 export class ChangeCommits {
   readonly #parts: ChangeCommitsParts;
-  /** The changes that no durable commit index covers, in index order. */
+  /** The membership changes that no durable commit index covers yet, in index order. */
   #pending: Entry[] = [];
 
   constructor(parts: ChangeCommitsParts) {

@@ -8,29 +8,29 @@
  */
 import type { Message } from "@etcd-ts/raft";
 
-/** The default limit on remembered sessions. Each restart of a follower adds one. */
+/** Default maximum number of follower sessions that the ledger remembers. Each restart of a follower adds a session. */
 const defaultSessionsMax = 1_024;
 const outOfOrderMax = 1_000_000;
 
-/** The fields that identify a forward: see `forwardTypes`. */
+/** The `Message` fields that identify a forwarded batch of proposals. `forwardTypes` explains their meaning. */
 type Forward = Pick<Message, "vote" | "index" | "rejectHint" | "commit">;
 
-/** The accepted forwards of one follower process. */
+/** Records which forwarded batches of proposals were accepted from one follower process. */
 interface Session {
   /** The next expected sequence number. Every lower one was accepted, or is no longer wanted by the follower. */
   next: number;
   /** The accepted sequence numbers above `next`. */
   readonly outOfOrder: Set<number>;
-  /** The highest commit index that an accepted forward has carried. */
+  /** The highest commit index that any accepted forward message of this session has carried. */
   commit: number;
 }
 
-/** Detects duplicate forwards within one term. */
+/** Detects duplicates among the proposals that followers forward to the leader within one term. */
 export class ForwardLedger {
   readonly term: number;
   readonly #sessionsMax: number;
   readonly #sessions = new Map<bigint, Session>();
-  /** The highest `commit` of any evicted session. A forward that carries this commit index or a lower one may be a duplicate. */
+  /** The highest `commit` of any evicted session. A forwarded proposal that carries this commit index or a lower one may be a duplicate. */
   #evictedCommit = -1;
 
   constructor(term: number, { sessionsMax = defaultSessionsMax } = {}) {
@@ -38,13 +38,16 @@ export class ForwardLedger {
     this.#sessionsMax = sessionsMax;
   }
 
-  /** Returns whether there is no record of this forward. */
+  /** Returns whether the ledger has no record of the forwarded batch with this session ID and sequence number. */
   isMissing(sessionId: bigint, sequence: number): boolean {
     const session = this.#sessions.get(sessionId);
     return session === undefined || !covers(session, sequence);
   }
 
-  /** Records a forward and returns true, unless it may have been accepted before or is no longer wanted. */
+  /**
+   * Records a forwarded batch and returns true. Returns false if the batch may have been accepted before, or if its sender no
+   * longer wants it.
+   */
   accept({ vote: sessionId, index: sequence, rejectHint: firstWanted, commit }: Forward): boolean {
     if (commit <= this.#evictedCommit) return false;
 

@@ -1,8 +1,8 @@
 /**
- * The leader's side of numbered forwards (ADR 0035). `proposal-tracker.ts` is the sender.
+ * The leader's side of forwarding proposals with sequence numbers (ADR 0035). The sender is in `proposal-tracker.ts`.
  *
- * Invariant: a forward is appended at most once, only in the term that it names, and is never passed on to another member. The sender
- * recovers any forward that is dropped here.
+ * Invariant: a forwarded batch is appended at most once, only in the term that it names, and is never passed on to another member.
+ * The sender recovers any batch that is dropped here.
  */
 import { type Message, newMessage, noNode, payloadsSize, type RawNode, Role } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
@@ -16,7 +16,7 @@ export interface ForwardReceiverParts {
   send(message: Message): void;
 }
 
-/** Appends the forwards of followers, and responds to their queries. */
+/** Appends the proposals that followers forward to the leader, and responds to the followers' queries about them. */
 export class ForwardReceiver {
   readonly #parts: ForwardReceiverParts;
   #ledger = new ForwardLedger(0);
@@ -26,7 +26,10 @@ export class ForwardReceiver {
     this.#parts = parts;
   }
 
-  /** Queues a forward or a query for the next batch. They share the queue so that a waiting forward is not reported as missing. */
+  /**
+   * Queues forwarded proposals, or a query about them, for the next batch. Both share one queue, so that a query does not report
+   * queued proposals as missing.
+   */
   receive(message: Message): void {
     const { batches } = this.#parts;
     if (message.type === forwardTypes.forward) batches.countForwarded(message.entries.length);

@@ -37,7 +37,7 @@ interface Span {
 /** Drops applied entries from the in-memory Raft log to bound its size in bytes. */
 export class LogTrimmer {
   readonly #parts: LogTrimmerParts;
-  /** The spans that the log still holds, oldest first. */
+  /** The runs of applied entries (spans) that the in-memory log still holds, oldest first. */
   readonly #spans: Span[] = [];
   readonly #packer = new EntryPacker();
   #spansBytes = 0;
@@ -84,7 +84,8 @@ export class LogTrimmer {
       through = this.#dropSpan();
     }
     if (through === 0) return;
-    // Raft needs a snapshot in place of the dropped entries. When one is sent, its index, members and content come from the store.
+    // Raft needs a snapshot in place of the dropped entries. This one can be empty, because a snapshot that is sent takes its index,
+    // members and content from the store.
     raftLog.createSnapshot(through, { data: noBytes });
     raftLog.compact(through);
   }

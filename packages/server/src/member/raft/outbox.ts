@@ -20,7 +20,7 @@ export interface OutboxParts {
   onEntriesSent(lastIndex: number): void;
 }
 
-/** The only path from the Raft driver to the peer network. */
+/** Sends the Raft driver's messages to peers. It is the driver's only path to the peer network. */
 export class Outbox {
   readonly #parts: OutboxParts;
   /** The last append response that carried new information for the leader. */
@@ -81,8 +81,9 @@ export class Outbox {
 }
 
 /**
- * Returns whether a later message to the same member supersedes the one at `at`. That applies to a commit-only append followed by
- * an append at the same log position, and to an append response followed by one with an equal or higher index.
+ * Returns whether a later message to the same member supersedes the one at `at`. That applies to an append that carries only a
+ * commit index and is followed by an append at the same log position. It also applies to an append response followed by one with
+ * an equal or higher index.
  */
 export function isSuperseded(messages: readonly Message[], at: number): boolean {
   const message = messages[at]!;

@@ -60,7 +60,7 @@ export class ProposalBatcher {
     if (wereMissing && !this.#writers.areMissing) this.#parts.onDue();
   }
 
-  /** Counts the proposals of a numbered forward for the next batch. */
+  /** Adds `count` proposals that a follower forwarded with a sequence number to the count for the next batch. */
   countForwarded(count: number): void {
     this.#writers.arrived(count);
   }
@@ -133,7 +133,10 @@ export class ProposalBatcher {
     this.#parkedBytes += payloadsSize(message.entries);
   }
 
-  /** Submits the parked proposals, for the last time, if a leader accepts proposals now. Drops them if they have waited too long. */
+  /**
+   * Submits the proposals that were parked during an election or transfer, if a leader accepts proposals now. They are not parked
+   * again. Drops them if they have waited too long.
+   */
   #unpark(): void {
     const { clock, node } = this.#parts;
     const { leader, transferee } = node.basicStatus();

@@ -1,10 +1,11 @@
 /**
  * Submits this member's proposals to Raft, and recovers those that are lost (ADR 0035). Each attempt is bound to one term:
  *
- * - Within that term, a forward that the leader reports as missing is sent again under the same sequence number.
+ * - Within that term, a forwarded batch that the leader reports as missing is sent again under the same sequence number.
  * - Terms in a log never decrease. Once an entry of a later term is applied, a pending attempt can never commit, and is repeated.
  *
- * A leader that does not support numbered forwards gets etcd's `MsgProp`, which is bound to no term and so is never repeated.
+ * A leader that does not support forwarding with sequence numbers gets etcd's `MsgProp`, which is bound to no term and so is never
+ * repeated.
  *
  * Bound: an attempt is forgotten no later than one tick after its last proposal has completed or timed out.
  */
@@ -21,7 +22,10 @@ import {
 import { forwardTypes, type PeerNetwork } from "../../ports/index.ts";
 import type { Submission } from "../replicated-log.ts";
 
-/** Number of ticks until a forward is overdue. Two ticks span a full heartbeat interval, which should exceed the round-trip time. */
+/**
+ * Number of ticks until a forwarded batch is overdue. Two ticks span a full heartbeat interval, which should exceed the round-trip
+ * time.
+ */
 const overdueTicks = 2;
 const queriedMax = 4_096;
 
@@ -35,7 +39,7 @@ export interface ProposalTrackerParts {
   send(message: Message): void;
 }
 
-/** A batch that can only commit as entries of `term`. */
+/** One attempt to propose a batch. It can commit only as entries of `term`. */
 interface Attempt {
   readonly submission: Submission;
   readonly term: number;
@@ -49,7 +53,7 @@ interface Attempt {
   isObserved: boolean;
 }
 
-/** Tracks each batch of this member until it is applied or provably lost. */
+/** Tracks each batch that this member proposes, until it is applied or provably lost. */
 export class ProposalTracker {
   readonly #parts: ProposalTrackerParts;
   /** The pending attempts, ordered by sequence number and therefore also by term. */
@@ -77,24 +81,30 @@ export class ProposalTracker {
     return "accepted";
   }
 
-  /** Repeats the attempts of earlier terms. Call it when an entry of `term` is applied, and all proposals up to it have completed. */
+  /**
+   * Proposes again the batches that were attempted in earlier terms. Call it when an entry of `term` is applied, and all proposals
+   * up to that entry have completed.
+   */
   applied(term: number): void {
     const attempts = this.#attempts;
     const firstOpen = attempts.findIndex((attempt) => attempt.term >= term && attempt.submission.isPending());
     const ended = attempts.splice(0, firstOpen < 0 ? attempts.length : firstOpen);
 
-    // Newest first, because each goes to the front of the proposer's queue.
+    // Repeat the newest batch first, because each one goes to the front of the proposer's queue.
     for (const attempt of ended.reverse()) if (attempt.term < term && attempt.isObserved) attempt.submission.repeat();
   }
 
-  /** Prevents the current attempts from being repeated in a later term, because the installed snapshot may contain their effects. */
+  /**
+   * Prevents the pending proposals from being repeated in a later term, because the installed snapshot may already contain their
+   * effects.
+   */
   snapshotInstalled(): void {
     for (const attempt of this.#attempts) attempt.isObserved = false;
   }
 
   /**
-   * Queries the leader about overdue forwards. Resending them blindly would add load to a leader or link that is merely
-   * slow.
+   * Asks the leader which overdue forwarded batches it is missing. Resending them blindly would add load to a leader or link that
+   * is merely slow.
    */
   tick(): void {
     const { node, memberId, send } = this.#parts;
@@ -111,7 +121,7 @@ export class ProposalTracker {
     send(query);
   }
 
-  /** Resends the forwards that a `missing` message lists, without the proposals that nobody waits for any more. */
+  /** Resends the forwarded batches that the leader's `missing` message lists, without the proposals whose clients have stopped waiting. */
   resend({ vote: session, logTerm: term, entries }: Message): void {
     if (session !== this.#parts.session) return;
 

@@ -36,9 +36,9 @@ export interface RaftControl {
   reportSnapshot(id: bigint, ok: boolean): void;
   /** Makes the witness count in quorums, under the given epoch. Epoch 0 means that it does not count: see `RawNode.setWitness`. */
   setWitness(epoch: number): void;
-  /** Sets the listener for requests to the witness, which must call `reportWitness` for each. */
+  /** Sets the listener for requests to the witness. The listener must call `reportWitness` for each request. */
   onWitnessRequest(listener: (request: WitnessRequest) => void): void;
-  /** Reports the witness's stored payload after a request, or undefined after a failure. */
+  /** Passes the result of a witness request to the Raft core: the stored payload, or undefined if the request failed. */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void;
   /** Notifies the leader of a follower's shutdown: see `RawNode.announceDeparture`. */
   announceDeparture(id: bigint): boolean;

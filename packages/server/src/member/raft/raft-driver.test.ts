@@ -14,7 +14,7 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
 import { RaftDriver } from "./raft-driver.ts";
 
-/** Creates the Raft core and the log of member 1, in a cluster with these other members. */
+/** Creates the Raft core and the log of member 1, in a cluster whose other voters are `others`. */
 function coreAmong(others: readonly bigint[]) {
   const storage = new MemoryStorage();
   const confState = { ...emptyConfState(), voters: [1n, ...others] };

@@ -42,7 +42,7 @@ import { ProposalTracker } from "./proposal-tracker.ts";
 export interface RaftDriverParts {
   readonly node: RawNode;
   readonly memberId: bigint;
-  /** A random ID of this process. */
+  /** A random ID of this process, which scopes the sequence numbers of the proposals that it forwards. */
   readonly session: bigint;
   /** The in-memory log that the Raft core reads. It mirrors `wal`. */
   readonly raftLog: MemoryStorage;
@@ -145,7 +145,7 @@ export class RaftDriver {
     this.atEndOfTurn(() => this.#batches.add(input));
   }
 
-  /** Counts a proposal that an input of `withNextBatch` will make. */
+  /** Counts, toward the next batch, a proposal that a callback passed to `withNextBatch` will make. */
   countProposal(): void {
     this.#batches.countOwn();
   }
@@ -190,7 +190,7 @@ export class RaftDriver {
     this.#batches.clear();
   }
 
-  /** Runs the inputs of this turn, and processes their output only after the last one. */
+  /** Runs the inputs that were queued in this event-loop turn, and processes the Raft core's output only after the last input. */
   #runInputs(): void {
     const inputs = this.#inputs;
     this.#inputs = [];
@@ -205,7 +205,10 @@ export class RaftDriver {
     this.#pump();
   }
 
-  /** Passes a message to the core. A log that contradicts the leader's stops the member with an error message instead of a crash. */
+  /**
+   * Passes a peer's message to the Raft core. If this member's log contradicts the leader's, stops the member with an error
+   * message instead of crashing.
+   */
   #stepFromPeer(message: Message): void {
     try {
       this.#parts.node.step(message);
@@ -241,8 +244,8 @@ export class RaftDriver {
     this.#reportState(ready);
     this.#changes.appended(entries);
 
-    // An fsync may block the event loop, so send the responses for committed entries first and let their clients continue. If
-    // there are none, fsync first, because the leader is waiting for it.
+    // An fsync may block the event loop, so first respond to the clients whose entries are committed, and let them continue. If no
+    // client is waiting, fsync first, because the leader is waiting for that fsync.
     const respondsFirst =
       entries.length > 0 && committedEntries.length > 0 && this.#parts.consumer().hasPendingProposals();
     const releaseWal = respondsFirst ? this.#parts.wal.hold() : undefined;

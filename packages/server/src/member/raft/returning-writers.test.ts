@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ReturningWriters } from "./returning-writers.ts";
 
-/** Returns a tracker that has started its fourth batch of `count` proposals. */
+/** Returns a `ReturningWriters` that has started its fourth batch of `count` proposals. */
 function behindBatchesOf(count: number): ReturningWriters {
   const writers = new ReturningWriters();
   writers.arrived(count);

@@ -1,20 +1,26 @@
 /**
- * Predicts how many proposals the next batch will have. Closed-loop writers, which wait for each response before they write
- * again, split into two groups that alternate between batches. If a batch waits for the writers that were just acknowledged, all
- * of them share one round of fsyncs and messages instead of two.
+ * Predicts how many proposals the next batch will have. Closed-loop writers, which wait for each response before they write again,
+ * split into two groups that alternate between batches. If a batch waits for the writers that were just acknowledged, all of them
+ * share one round of fsyncs and messages instead of two.
  *
- * A writer that does not return delays the others for nothing. So a correct prediction earns one credit and a wrong one costs
- * several. When the credit runs out, prediction pauses for a second.
+ * Waiting for a writer that does not write again delays the others needlessly. So a correct prediction earns one credit and a
+ * wrong one costs several. When the credit runs out, prediction pauses for a second.
  *
- * Open-loop (fixed-rate) requests must not be mistaken for such writers: waiting for them makes the prediction come true and
- * throttles all other writers to their rate. So the prediction is the minimum of several recent counts, and is periodically
+ * Open-loop (fixed-rate) requests must not be mistaken for closed-loop writers: waiting for them makes the prediction come true
+ * and throttles all other writers to their rate. So the prediction is the minimum of several recent counts, and is periodically
  * lowered by one to test whether waiting for the last arrival was necessary.
  */
 
-/** The range of writer counts for which waiting helps: fewer writers gain nothing from sharing a batch, and more fill two batches. */
+/**
+ * Minimum and maximum number of writers for which a batch waits. Fewer writers gain nothing from sharing a batch, and more writers
+ * fill two batches.
+ */
 const writersMin = 4;
 const writersMax = 32;
-/** A prediction uses the counts of the last `countsKept` batches. One prediction in `trialEvery` is deliberately one too low. */
+/**
+ * `countsKept` is the number of recent batches whose writer counts a prediction uses. One of every `trialEvery` predictions is
+ * deliberately too low by one.
+ */
 const countsKept = 4;
 const trialEvery = 8;
 const creditMax = 64;
@@ -38,7 +44,7 @@ export class ReturningWriters {
     return this.#waiting < this.#expected;
   }
 
-  /** Counts proposals for the next batch. */
+  /** Adds `count` newly queued proposals to the count for the next batch. */
   arrived(count: number): void {
     this.#waiting += count;
   }
@@ -50,7 +56,7 @@ export class ReturningWriters {
     if (writers >= writersMin && writers <= writersMax && nowMs >= this.#pausedUntilMs) this.#expected = writers;
   }
 
-  /** Clears the prediction. If writers were still missing, it counts as wrong. */
+  /** Clears the prediction. If predicted writers were still missing, the prediction counts as wrong. */
   giveUp(nowMs: number): void {
     if (this.areMissing) this.#credit -= mispredictionCost;
     this.#expected = 0;

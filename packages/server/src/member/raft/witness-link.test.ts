@@ -92,7 +92,7 @@ test("the witness is idle with three voters, and becomes active when one voter i
   assert.ok(linkOf(leader).epoch > 0);
 });
 
-test("a removed witness is not restored by setting the same ID or by a bootstrap setting, also after a restart", async () => {
+test("a removed witness stays removed if it is set again with the same ID or with onlyFirst, also after a restart", async () => {
   const { cluster, leader, follower } = await start(2);
   await cluster.finish(linkOf(leader).remove());
   await cluster.finish(linkOf(leader).set(setting));
@@ -106,7 +106,7 @@ test("a removed witness is not restored by setting the same ID or by a bootstrap
 test("while a witness is set, the backend has a key that makes earlier releases refuse to open it", async () => {
   const { cluster, leader } = await start(2);
   const { backend } = leader.member!.state;
-  // Earlier releases reject a key in this bucket that is not a member ID.
+  // Earlier releases reject any key in the `membersRemoved` bucket that is not a member ID.
   const isReadable = () =>
     backend
       .slice(buckets.membersRemoved, { start: new Uint8Array(0), limit: 10 })

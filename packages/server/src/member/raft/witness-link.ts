@@ -17,8 +17,9 @@ import type { RaftControl } from "./raft-control.ts";
 const requestTimeouts = 3;
 
 /**
- * Reads a witness's payload, runs `step` on it, and stores the result by compare-and-swap, repeating all that on a conflict. Resolves with
- * the stored payload, or with the one read if `step` returned undefined. Rejects on any failure. Calls may overlap.
+ * Reads the payload of the witness record, runs `step` on it, and stores the result by compare-and-swap. On a conflict it starts
+ * over. Resolves with the stored payload, or with the payload that was read if `step` returned undefined. Rejects on any failure.
+ * Calls may overlap.
  */
 export type UpdateWitness = (
   setting: WitnessSetting,
@@ -39,7 +40,7 @@ export interface WitnessLinkParts {
 
 /** A member's view of its cluster's witness. */
 export class WitnessLink {
-  /** Decides whether Raft receives a message, while the witness counts in quorums. */
+  /** Returns whether a peer's message may be passed to the Raft core. It is consulted only while the witness counts in quorums. */
   admits: (message: Message) => boolean = () => true;
   readonly #parts: WitnessLinkParts;
   readonly #timeouts = new Set<Timer>();
@@ -54,7 +55,7 @@ export class WitnessLink {
     parts.raft.onWitnessRequest((request) => this.#send(request));
   }
 
-  /** The witness of the cluster, as far as this member has applied the log. */
+  /** The cluster's witness setting, as of this member's applied index. */
   get setting(): WitnessSetting | undefined {
     return this.#parts.membership.witness;
   }
@@ -69,7 +70,10 @@ export class WitnessLink {
     return this.#parts.membership.witness?.epoch ?? 0;
   }
 
-  /** This member's role toward the witness; `none` unless it leads. Only with `released` may either half of the voters fail. */
+  /**
+   * This member's role toward the witness; `none` unless it is the leader. The cluster survives the loss of either half of the
+   * voters only while the role is `released`.
+   */
   get role(): WitnessRole {
     return this.#parts.raft.witnessRole;
   }
@@ -91,8 +95,8 @@ export class WitnessLink {
   }
 
   /**
-   * Sets or replaces the witness, whose record must exist. With `onlyFirst` it does nothing if `wasEverSet`. It needs a majority of the
-   * voters, and otherwise times out.
+   * Sets or replaces the witness, whose record must already exist. With `onlyFirst`, does nothing if a witness was ever set. The
+   * change times out unless a majority of the voters is available.
    */
   set({ id, url }: WitnessSetting, { onlyFirst = false } = {}): Promise<Error | undefined> {
     return this.#propose({ type: "set", id, url, onlyFirst });
@@ -103,7 +107,7 @@ export class WitnessLink {
     return this.#propose({ type: "remove" });
   }
 
-  /** Logs changes of the role. On the leader, starts a new epoch when the number of voters has become even. */
+  /** Logs changes of this member's witness role. On the leader, starts a new witness epoch when the number of voters has become even. */
   tick(): void {
     const { membership, isLeader } = this.#parts;
     if (membership.witness === undefined) return;

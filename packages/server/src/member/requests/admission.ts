@@ -1,7 +1,7 @@
 /**
- * The admission point, which every client request passes before its work is done, on every API. `api/v3/admitted-call.ts` brings the gRPC
- * and JSON calls here, and `api/v2/http-admission.ts` the other HTTP requests. Features add checks, which may delay or refuse a
- * request, and observers, which see its result.
+ * The admission point, which every client request on every API passes before it is executed. `api/v3/admitted-call.ts` routes the
+ * gRPC and JSON calls here, and `api/v2/http-admission.ts` routes the other HTTP requests. Features add checks, which may delay or
+ * refuse a request, and observers, which see its result.
  */
 
 import type { RequestKind } from "@etcd-ts/proto";
@@ -17,7 +17,7 @@ export interface Client {
   readonly address: string;
 }
 
-/** A request that is about to be served. Checks and observers get the same object, so it can serve as a key. */
+/** A request that is about to be served. Checks and observers get the same object, so they can use it as a map key. */
 export interface ClientRequest {
   /** The API that received the request. `http` stands for the v2 and 0.x APIs and the operational endpoints. */
   readonly api: "grpc" | "json" | "http";
@@ -136,7 +136,10 @@ export class Admission {
     for (const observer of this.#watchObservers) observer(creation);
   }
 
-  /** Runs the checks, and returns the first refusal or delay. The checks after one that delays run when its wait is over. */
+  /**
+   * Runs the checks in order, and returns the first refusal or delay. If a check delays the request, the remaining checks run when
+   * the wait is over.
+   */
   admit(request: ClientRequest): Refusal | Delay | undefined {
     return this.#admitFrom(0, request);
   }

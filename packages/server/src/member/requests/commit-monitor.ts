@@ -1,8 +1,9 @@
 /**
- * Detects that this member has log entries and none of them commits, for example because the disks of a majority hang. Heartbeats and
- * linearizable reads need no disk, so they still succeed.
+ * Detects that this member has uncommitted log entries and the commit index does not advance, for example because the disks of a
+ * majority hang. Heartbeats and linearizable reads need no disk, so they still succeed.
  *
- * Like `ApplyMonitor`, which covers entries that are committed, it counts ticks, so a pause of the process does not count as a stall.
+ * Like `ApplyMonitor`, which watches committed entries, this monitor counts ticks, so a pause of the process does not count as a
+ * stall.
  */
 import type { MemberCore } from "../member-core.ts";
 import { electionTicks } from "../member-options.ts";

@@ -32,9 +32,10 @@ export interface CommitSchedulerOptions {
 }
 
 /**
- * The production commit schedule: etcd's batch interval, and sizes measured with a single client, whose puts are delayed by every slow
- * fsync. `delayMaxMs` bounds what `--force-new-cluster` may drop after a power loss: the WAL does not fsync a commit index on its
- * own, so entries after the last backend commit may no longer be known to be committed.
+ * The backend commit schedule used in production. The interval is etcd's batch interval. The sizes were tuned with a single
+ * client, whose puts are delayed by every slow fsync. `delayMaxMs` bounds what `--force-new-cluster` may drop after a power loss:
+ * the WAL does not fsync a commit index on its own, so entries after the last backend commit may no longer be known to be
+ * committed.
  */
 export const commitSchedule: CommitSchedulerOptions = {
   intervalMs: 100,

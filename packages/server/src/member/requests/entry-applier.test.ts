@@ -21,7 +21,10 @@ import type { MemberState } from "../start/member-state.ts";
 import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 
-/** Returns an applier whose store has applied up to index `held`, and records the node IDs that reach the Raft core. */
+/**
+ * Returns an applier whose store has applied up to index `held`, and an array of the node IDs whose membership changes reach the
+ * Raft core.
+ */
 function applier(
   backend: MemoryBackend,
   { held, refuses, ...more }: { held: number; refuses: readonly bigint[] } & Partial<EntryApplierParts>,

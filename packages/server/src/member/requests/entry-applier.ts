@@ -175,8 +175,8 @@ export class EntryApplier {
   }
 
   /**
-   * Applies the first entry in slices, one per timer. The turn that runs the last slice also applies the remaining entries, so
-   * no backend commit falls between two entries of a batch.
+   * Applies the first entry in steps (slices), and yields to the event loop between them. The turn that runs the last slice also
+   * applies the remaining entries, so no backend commit falls between two entries of a batch.
    */
   async #applySlices(entries: readonly Entry[], slices: Slices<AppliedRequest>, startMs: number): Promise<void> {
     const { clock, reads, opened } = this.#parts;
@@ -184,7 +184,8 @@ export class EntryApplier {
     let step: IteratorResult<undefined, AppliedRequest>;
 
     do {
-      // Release urgent reads only for an entry of this term: a previous leader's lease revocations may be queued behind an older one.
+      // Release urgent reads only while applying an entry of the current term. A previous leader's lease revocations may still be
+      // queued behind an entry of an older term.
       if (entry.term === opened.replicatedLog.leader.term) reads.releaseUrgent();
       await waitMs(clock, 0);
       step = slices.next();
@@ -193,7 +194,8 @@ export class EntryApplier {
     this.#paused = undefined;
     this.#complete(entry, step.value, startMs);
 
-    // A stopping member still finishes this entry: staging, watch events and reads.
+    // A stopping member abandons the rest of the batch, but still schedules this entry's backend commit, flushes its watch events and
+    // releases its reads.
     this.#resume(() => this.#applyFrom(this.#abandonIfStopping() ? [entry] : entries, 1));
     return this.paused;
   }

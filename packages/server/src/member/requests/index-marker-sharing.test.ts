@@ -62,7 +62,7 @@ test("after one member imports etcd's database, v2 writes get the same index on 
   assert.deepEqual(others, [one, one]);
 });
 
-test("in a cluster that imported no v2 tree, a write increases the v2 index by exactly one", async () => {
+test("in a cluster that imported no v2 tree, a v2 write increases the v2 index by exactly one", async () => {
   const cluster = await BareCluster.start(3);
   await cluster.pass(1_000);
   const before = cluster.leader!.member!.v2.index;

@@ -161,7 +161,7 @@ test("only the batches that the log did not accept are submitted again", () => {
   assert.deepEqual(batches.slice(2), [[2], [3]]);
 });
 
-test("timed-out proposals leave the queue while there is no leader, however long clients retry", () => {
+test("proposals that time out while there is no leader are removed from the queue, so that client retries do not fill it", () => {
   const { clock, batches, state, proposer, outcomes, addSized } = fixture();
   state.ready = false;
   const mebibytes = 100 * 1024 * 1024;

@@ -38,8 +38,8 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
 ]);
 const ownBytesMax = 64 * 1024;
 /**
- * Maximum time in the queue during which a proposal is written even if its client has left. Some HTTP clients half-close the connection
- * after their request, which looks the same as giving up.
+ * Time in the queue up to which a proposal is still submitted even if its client has disconnected. This allows for HTTP clients
+ * that half-close the connection after their request, which looks the same as giving up.
  */
 const promptMs = 100;
 
@@ -55,7 +55,7 @@ export type RequestDone<Field extends RequestField> = (
 /** Proposes an encoded request, and calls `done` once when it is applied, is rejected or times out. */
 export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array, done: RequestDone<Field>) => void;
 
-/** Dependencies of `Proposer`: the replicated log that takes the batches, and the state that gates them. */
+/** Dependencies of `Proposer`: the replicated log that accepts the batches, and the state that decides whether they can be submitted. */
 export interface ProposerParts {
   readonly clock: Clock;
   readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "countProposal" | "applyLag">;
@@ -98,7 +98,7 @@ export class Proposer {
   readonly #entryBytesMax: number;
   #queue: Proposal[] = [];
   #queuedBytes = 0;
-  /** When the oldest queued proposal arrived, or earlier. */
+  /** The arrival time of the oldest queued proposal, or a lower bound for it. */
   #queuedSinceMs = 0;
   #isScheduled = false;
 
@@ -166,7 +166,8 @@ export class Proposer {
       return errorOf({ startedMs, wasProposed: !queued.has(id) });
     });
 
-    // Without a leader, nothing else drains the queue, and client retries would keep growing it.
+    // Remove the timed-out proposals from the queue. Without a leader nothing else drains it, and client retries would keep growing
+    // it.
     if (count > 0) this.#replaceQueue(this.#queue.filter(({ id }) => this.pending.has(id)));
     return count;
   }
@@ -208,7 +209,10 @@ export class Proposer {
     };
   }
 
-  /** Returns the data to resend. Abandoned proposals are left out but stay pending, because their first copy may still commit. */
+  /**
+   * Returns the data of the proposals to resend. Those whose client has stopped waiting are left out but stay pending, because
+   * their first copy may still commit.
+   */
   #takeForResend(batch: readonly Proposal[]): Uint8Array[] {
     const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.() !== false);
     this.#parts.repeats.inc(awaited.length);
@@ -227,7 +231,7 @@ export class Proposer {
     this.#queue = wanted.concat(this.#queue);
     for (const { data } of wanted) this.#queuedBytes += data.length;
 
-    // A repeat always counts as late, so it is dropped if its client leaves before the next flush.
+    // A resubmitted proposal always counts as late, so it is dropped if its client cancels before the next flush.
     this.#queuedSinceMs = Number.NEGATIVE_INFINITY;
     this.schedule();
   }

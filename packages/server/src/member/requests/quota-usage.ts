@@ -18,7 +18,10 @@ export type MeasuredStore = Pick<
 
 /** Measures how much of the storage quota the backend uses. */
 export class QuotaUsage {
-  /** Whether free pages count too. True while the disk is nearly full, so that NOSPACE stops writes before the store fills the disk. */
+  /**
+   * Whether free pages count against the quota. True while the disk is nearly full, so that NOSPACE stops writes before the store
+   * fills the disk.
+   */
   countsFreePages = false;
   /** Maps the bytes in use to the bytes that count against the quota. Set only while the member's own maintenance delays compaction. */
   discount: ((bytes: number) => number) | undefined = undefined;

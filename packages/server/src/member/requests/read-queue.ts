@@ -7,7 +7,10 @@
  */
 import { assert } from "../../lib/assert.ts";
 
-/** Called once. Without an error, the state machine reflects every write acknowledged before the read was requested. */
+/**
+ * The callback of a linearizable read, called once. Without an error, the state machine reflects every write acknowledged before
+ * the read was requested.
+ */
 export type ReadDone = (error: Error | undefined) => void;
 
 interface Round {

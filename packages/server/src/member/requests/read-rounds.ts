@@ -29,7 +29,7 @@ export interface ReadRoundsParts {
   readonly clock: Pick<Clock, "nowMs">;
   readonly replicatedLog: Pick<ReplicatedLog, "requestReadIndex" | "atEndOfTurn">;
   readonly lifetime: Pick<Lifetime, "isOver">;
-  /** Counters for rounds that timed out and for requests that a leader change made void. */
+  /** Counters for read index rounds that timed out, and for read index requests that a leader change invalidated. */
   readonly counters: Pick<MemberCounters, "slowReadIndexes" | "readIndexesFailed">;
   /** A nonce included in every read index context, so that responses meant for another member, or for this one before a restart, are ignored. */
   readonly nonce: bigint;
@@ -110,8 +110,8 @@ export class ReadRounds {
   }
 
   /**
-   * Repeats an unconfirmed request, since the previous leader will not respond. Call it when a new leader is elected. etcd fails these
-   * reads with `leader changed` instead.
+   * Resends an unconfirmed read index request, because the previous leader will not respond to it. Call it when a new leader is
+   * elected. Go etcd fails such reads with `leader changed` instead.
    */
   leaderChanged(): void {
     const round = this.#queue.unconfirmed;

@@ -134,7 +134,7 @@ export class RequestPath {
     this.proposer.add({ id, field, data, isWanted, term }, done);
   }
 
-  /** Proposes a new value of a replicated setting. Fails at once if a member cannot apply it. */
+  /** Proposes a new value of a replicated setting. Fails immediately if any member does not support the setting. */
   proposeSetting<Value>(
     { kind, codec }: Setting<Value>,
     { value, by }: SettingChange<Value>,
@@ -156,7 +156,7 @@ export class RequestPath {
     const failure = refusalOfV2(request, { membership, memberId, v2, network });
     if (failure !== undefined) return done(undefined, { failure });
 
-    // The marker must precede the first write in the log.
+    // The v2 index marker must precede the first v2 write in the log.
     if (!v2.hasKeys) this.shareIndexMarker();
     this.#addV2(request, done, isAwaited);
   }
@@ -170,7 +170,8 @@ export class RequestPath {
     // Bind a leader's `SYNC` to its term, because expiring v2 keys is a leader-only task.
     const term = numbered.method === v2Methods.sync && this.#leader.isSelf ? this.#leader.term : undefined;
 
-    // The listener has already limited the body size, as etcd does. The lower limit for v3 entries does not apply.
+    // Pass no size limit, because the listener has already limited the body size, as in etcd. The smaller limit for v3 entries does
+    // not apply.
     this.proposer.add({ id, data, request: decoded, term, isAwaited }, done as ProposalDone, Number.POSITIVE_INFINITY);
   }
 

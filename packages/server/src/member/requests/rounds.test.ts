@@ -13,7 +13,7 @@ const put: Call = (member, done) => {
 };
 const read: Call = (member, done) => member.linearizableRead(() => done());
 
-/** Returns the messages per request of closed-loop clients that are spread over the members. */
+/** Returns the number of peer messages per request, for closed-loop clients that are spread over the members. */
 async function messagesPerCall(call: Call, clients: number) {
   const cluster = await BareCluster.start(3);
   // Wait until the requests that members exchange at startup have finished.

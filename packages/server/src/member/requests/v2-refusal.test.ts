@@ -35,7 +35,7 @@ test("v2 reads and TTL expiry continue in a cluster with etcd 3.6", () => {
   for (const method of ["QGET", "SYNC"]) assert.equal(answer([etcd("3.7.1")], method), undefined);
 });
 
-test("a member of unknown release blocks v2 writes only if a Go etcd could lead and forward them to it", () => {
+test("a member whose release is unknown blocks v2 writes only if a Go etcd member could become leader and send it the v2 keys", () => {
   assert.equal(answer([ours, undefined]), undefined);
   assert.match(
     answer([etcd("3.5.21"), undefined])!,

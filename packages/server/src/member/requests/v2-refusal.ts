@@ -51,6 +51,6 @@ export function refusalOfV2(request: Request, around: V2Surroundings): V2Failure
     else hasOldEtcd ||= !release.isOurs;
   }
 
-  // A leader running this implementation never sends v2 keys to a member that cannot load them. An etcd leader has no such check.
+  // An etcd-ts leader never sends v2 keys to a member that cannot load them. A Go etcd leader has no such check.
   return hasOldEtcd && silent !== undefined ? refuse(unheard, silent) : undefined;
 }

@@ -60,7 +60,7 @@ export async function encodeEtcdSnapshot(sent: SentState): Promise<EtcdSnapshot>
   const data = await collected(throttled(tree, throttle));
   const database = { view, storageVersion: storageVersionOf(clusterVersion), extensionPrefixes: [] };
 
-  // The sizing pass yields no data, so the first result is its return value.
+  // This first pass only measures the database and yields no data, so the first result is the generator's return value.
   const measured = await throttled(writeDatabase(database), throttle).next();
   assert(measured.done === true, "a database is measured without a byte of it");
   const pieces = databasePieces(database, measured.value);
@@ -112,14 +112,17 @@ export async function* readEtcdSnapshot({ data, metadata }: Snapshot, file: Disk
   yield* [...staged, ...appliedPairs(metadata)];
 }
 
-/** Returns the sender's v2 tree if it keeps one, and otherwise a new tree with its database's members and a v2 index marker. */
+/**
+ * Returns the sender's v2 tree if the sender has one. Otherwise returns a new tree with the members from the sender's database and
+ * a v2 index marker.
+ */
 async function treeOf(data: Uint8Array, database: BoltFile): Promise<SnapshotRecords> {
   const keepsTree = compareMinor((await clusterVersionIn(database)) ?? "", firstReleaseWithoutTree) < 0;
   if (keepsTree && data.length > 0) return snapshotRecords(data);
   return recordsOfRequests([...(await clusterRequestsIn(database)), recordIndexMarker("local")]);
 }
 
-/** Yields the records of the current and removed members in the v2 tree. */
+/** Yields a backend key-value pair for each current or removed member that the v2 tree lists. */
 function* memberPairs(records: SnapshotRecords): Generator<BackendPair> {
   const encoder = new TextEncoder();
   const keyOf = (id: bigint) => encoder.encode(formatId(id));

@@ -1,6 +1,6 @@
 /**
- * Keeps an incoming snapshot from filling the disk. A transfer that fails costs nothing; but a full disk fails the next backend commit,
- * and a snapshot that raft has accepted must be installed. Either would stop the member.
+ * Keeps an incoming snapshot from filling the disk. A failed transfer is harmless, but a full disk would stop the member: it fails
+ * the next backend commit, or the install of a snapshot that Raft has already accepted.
  */
 import type { Disk } from "../../ports/index.ts";
 
@@ -9,7 +9,7 @@ const mebibyte = 1024 * 1024;
 const reserveBytes = 32 * mebibyte;
 /** Number of received bytes between two checks of the free disk space. */
 const checkBytes = 4 * mebibyte;
-/** Size of the installed store relative to the snapshot's content: pages are not completely filled. */
+/** Size of the installed store as a multiple of the snapshot's content. It is above 1 because pages are not completely filled. */
 const installFactor = 1.25;
 
 /**

@@ -206,7 +206,10 @@ export class SnapshotExchange {
   }
 }
 
-/** Throws if the peer lacks an extension that is in use, now or in the view, which may be a few entries older. */
+/**
+ * Throws if the peer does not support an extension that is in use, either in the current state or in `view`, which may be a few
+ * entries older.
+ */
 function checkExtensions(
   extensions: Extensions,
   { view, peerKinds }: { readonly view: BackendView; readonly peerKinds: readonly string[] | undefined },

@@ -19,7 +19,7 @@ class Laggards {
     this.cluster = cluster;
   }
 
-  /** Proposes the given number of entries. Only one changes the store, so every snapshot takes the same time. */
+  /** Proposes `count` entries. Only the first changes the store, so that every snapshot takes the same time. */
   async write(count: number): Promise<void> {
     await this.cluster.until(() => this.cluster.leader !== undefined);
     const { member } = this.cluster.leader!;

@@ -45,20 +45,26 @@ export interface SnapshotterOptions {
 /** Maximum size of the v2 tree in a snapshot file. A larger tree is omitted, because this server could not read it back. */
 export const treeBytesMax: number = 512 * 1024 * 1024;
 
-/** Size of the applied entries that triggers a snapshot, regardless of their count. A restart reads all later entries into memory. */
+/**
+ * Total size of the entries applied since the last snapshot that triggers the next one, regardless of their count. The limit
+ * exists because a restart reads all entries after the snapshot into memory.
+ */
 const snapshotBytes = 128 * 1024 * 1024;
 /** The delay until the next snapshot, as a multiple of the time spent serializing the v2 tree. It limits that work to 1% of the time. */
 const treeRest = 100;
 /**
- * Burst allowance for the v2 tree serialization rate limit, so that small trees are not delayed, even after a first run that is slow because V8 is
- * still compiling.
+ * Burst allowance in milliseconds for the rate limit on serializing the v2 tree. It keeps snapshots of small trees from being
+ * delayed, even after a first run that is slow because V8 is still compiling.
  */
 const treeAheadMs = 5_000;
-/** The multiple of `snapshotCount` entries at which a snapshot is taken despite the rate limit on serializing the v2 tree. */
+/** After `snapshotCount` times this many entries, a snapshot is taken despite the rate limit on serializing the v2 tree. */
 const waitFactorMax = 10;
 /** Backoff after a snapshot failed for lack of a resource. */
 const retryMs = 1_000;
-/** Minimum interval between removals of old snapshot files, as in etcd. A copy of the data directory fails if a listed file vanishes. */
+/**
+ * Minimum interval between removals of old snapshot files, as in etcd. Removals are kept rare because copying the data directory
+ * fails if a listed file vanishes.
+ */
 const pruneIntervalMs = 30_000;
 
 type Metadata = Snapshot["metadata"];

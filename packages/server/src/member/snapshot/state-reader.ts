@@ -31,7 +31,7 @@ export interface StateReading {
   readonly term: number;
   /** The Raft ConfState; undefined in older stores that do not record it. */
   readonly confState: ConfState | undefined;
-  /** Streams the v2 tree in etcd's format. `afterPause` may throw to abort. */
+  /** Streams the v2 tree in etcd's format. `afterPause` is called after each throttling pause, and may throw to abort the stream. */
   tree(afterPause: () => void): AsyncGenerator<Uint8Array>;
   /** Time spent reading the v2 tree so far, excluding pauses. */
   readonly workedMs: number;

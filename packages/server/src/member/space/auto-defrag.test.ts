@@ -85,7 +85,7 @@ test("an unreachable member postpones defragmentation for ten minutes, and an un
   assert.deepEqual([degraded.world.runs, cutOff.world.runs], [1, 0]);
 });
 
-test("defragmentations are spaced by fifty times their duration, and a failed one is retried after a minute", async () => {
+test("the interval between defragmentations is fifty times their duration, and a failed defragmentation is retried after a minute", async () => {
   const { world, sizes, pass } = fixture(1);
   await pass(12);
   sizes[0]!.sizeBytes = 100 * mebibyte;

@@ -14,7 +14,10 @@ const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
 /** Minimum ratio of free pages to pages in use at which defragmentation is worthwhile. */
 const freeShareMin = 0.5;
-/** How long free pages must exceed the threshold, so that a compaction can finish and briefly free pages do not trigger defragmentation. */
+/**
+ * Minimum time for which free pages must exceed the threshold before a defragmentation starts. It lets a compaction finish, and
+ * ignores pages that are only briefly free.
+ */
 const settleMs = 5_000;
 /** The pause after a defragmentation, as a multiple of its duration. It limits defragmentation to 2 % of the time. */
 const restFactor = 50;
@@ -98,7 +101,7 @@ export class AutoDefrag {
     const { clock, sizes, quotaBytes = Number.POSITIVE_INFINITY } = this.#parts;
     const { sizeBytes, sizeInUseBytes } = sizes();
 
-    // Copy-on-write keeps some pages free in any store, so a small amount is never worth a run.
+    // Copy-on-write keeps some pages free in any store, so a small amount of free space is never worth a defragmentation.
     const freeBytesMin = Math.min(4 * mebibyte, Math.max(256 * kibibyte, quotaBytes / 64));
     if (sizeBytes - sizeInUseBytes < Math.max(freeBytesMin, freeShareMin * sizeInUseBytes)) {
       this.#worthwhileSinceMs = undefined;

@@ -1,8 +1,10 @@
 /**
- * Keeps an automatic defragmentation from raising the NOSPACE alarm. Compaction waits for a defragmentation, so history piles up
- * meanwhile. While a compaction is held up or catching up, the growth since the start of the run does not count against the quota.
+ * Keeps an automatic defragmentation from raising the NOSPACE alarm. Compaction waits for a defragmentation, so history
+ * accumulates meanwhile. While a compaction is delayed or catching up, the store's growth since the defragmentation began does not
+ * count against the quota.
  *
- * Bounds: the exempt growth is at most the size of the quota, and the exemption ends at most `catchUpMsMax` after the run.
+ * Bounds: the exempt growth is at most the size of the quota, and the exemption ends at most `catchUpMsMax` after the
+ * defragmentation.
  */
 import type { Clock } from "../../ports/index.ts";
 import type { QuotaUsage } from "../requests/quota-usage.ts";

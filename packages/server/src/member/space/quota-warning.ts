@@ -20,7 +20,7 @@ export interface PrefixSize {
 
 /** Warns before the quota is reached. */
 export class QuotaWarning {
-  /** Whether the store has reached the warning threshold and not fallen clearly below it since. */
+  /** Whether the store's size has reached `warningShare` of the quota, and has not fallen below `clearedShare` since. */
   isActive = false;
   /** The largest prefixes at the last warning, largest first; empty while there is no warning. */
   largest: readonly PrefixSize[] = [];

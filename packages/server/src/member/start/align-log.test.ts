@@ -53,7 +53,7 @@ test("--force-new-cluster recovers a store that is ahead of its log, even after 
   }
 });
 
-test("the last member elects itself although its log, written by an earlier release, lacks the commit of its peer's removal", async () => {
+test("the only remaining member elects itself even if its WAL, written by an earlier release, does not mark its peer's removal as committed", async () => {
   const host = new BareHost();
   const first = await host.start();
   const added = first.cluster.changes.add({ peerUrls: ["http://10.0.0.2:2380"], isLearner: false });

@@ -44,7 +44,7 @@ function hostOn(disk: FakeDisk, storePath = store): BareHost {
 }
 
 const emptyDisk = () => new FakeDisk({ random: new SeededRandom(1) });
-/** Returns a copy of a disk, and turns the original off. */
+/** Returns a copy of a fake disk with all its writes, and powers off the original. */
 const copyOf = (disk: FakeDisk) => disk.cutPower({ survival: "all", fault: () => undefined });
 const portsOf = ({ clock, disk, log, random, openBackend }: BareHost) => ({
   clock,
@@ -124,7 +124,7 @@ async function* interrupted(
 ): AsyncGenerator<Outcome> {
   for (let at = 1, isReached = true; isReached; at++) {
     assert.ok(at < 1000, "the operation ends");
-    // A failed append to a segment stops the member, which the WAL's own tests cover.
+    // Inject no fault into a WAL append. Such a failure stops the member, and the WAL's own tests cover it.
     const fault = ({ kind, path }: DiskOperation) =>
       disk.operationCount === at && !(path.endsWith(".wal") && ["write", "datasync"].includes(kind))
         ? diskErrorCodes.io
@@ -142,7 +142,7 @@ async function* interrupted(
     const end = await Promise.race([running, disk.whenOff.then(() => "crashed" as const)]);
     isReached = disk.operationCount >= at;
     assert.ok(isReached || (end === "done" && at > 10));
-    // Opening, locking and closing do not change the disk, so a crash at the next operation covers them.
+    // Skip a crash at an open, lock or close. These do not change the disk, so the crash at the next operation covers the same state.
     if (end === "crashed" && /^(open|lock|close) .*\n$/.test(disk.trace().split(/^/m).at(-1)!)) continue;
     const survival = ({ "a power cut": "none", "a partial power cut": "mixed" } as const)[by as never];
     yield { disk: disk.cutPower({ survival: survival ?? "all", fault: () => undefined }), end };
@@ -244,7 +244,7 @@ for (const by of interruptions) {
     }
   });
 
-  test(`an export that is interrupted by ${by} keeps the member intact, and gives Go etcd everything or nothing`, async () => {
+  test(`an export that is interrupted by ${by} keeps the member intact, and leaves either a complete database for Go etcd or none`, async () => {
     const source = await stoppedMember();
     for await (const { disk, end } of interrupted(source.disk, { by, run: runExport })) {
       assert.deepEqual((await startedOn(disk)).state, source.state);

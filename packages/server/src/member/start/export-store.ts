@@ -36,7 +36,7 @@ export interface ExportOptions extends Pick<MemberOptions, "dataDir" | "walDir">
 export interface ExportedStore {
   readonly path: string;
   readonly clusterVersion: string | undefined;
-  /** The warnings of extensions whose state was left out, because Go etcd lacks them. */
+  /** Warnings about the extensions whose state was left out of the export, because Go etcd does not support them. */
   readonly warnings: readonly string[];
 }
 
@@ -98,7 +98,7 @@ interface LogReader {
   readonly release: string;
   /** Whether to fail instead of dropping v2 data. */
   readonly guardsV2: boolean;
-  /** Whether entries after the store's index may hold writes that an extension rejects, and Go etcd would apply. */
+  /** Whether the entries after the store's index may contain writes that an extension rejects but Go etcd would apply. */
   readonly rejectsWrites: boolean;
 }
 

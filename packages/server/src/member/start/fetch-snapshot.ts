@@ -30,8 +30,8 @@ const waiting =
   'member with "etcdctl member remove" and "etcdctl member add"';
 
 /**
- * Resolves when a snapshot is durable in the inbox; rejects when the member turns out to be removed. The returned network is the one
- * that was passed in, and can be started once more, for the running member.
+ * Fetches a snapshot from a peer. Resolves when it is durable in the inbox, and rejects if this member turns out to have been
+ * removed. The returned network wraps the one that was passed in, and can be started once more, for the running member.
  */
 export async function fetchSnapshot(parts: FetchParts): Promise<{ snapshot: Snapshot; network: PeerNetwork }> {
   const { clock, log } = parts;

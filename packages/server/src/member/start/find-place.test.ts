@@ -19,7 +19,7 @@ const waiting = clusterWith(memberOf(2, { id: 10n, name: "" }));
 const former = clusterWith(memberOf(2, { id: 9n, name: "m2" }));
 const formerUnstarted = clusterWith(memberOf(2, { id: 9n, name: "" }));
 
-/** Returns the ID that the third member takes, or the error. */
+/** Returns the member ID that `findPlace` selects for the third member, or the error message. */
 function idAmong(...responses: (typeof waiting)[]): bigint | string {
   const cluster = parseInitialCluster(urls.map((url, index) => `m${index}=${url}`).join(","));
   assert.ok(cluster.ok);

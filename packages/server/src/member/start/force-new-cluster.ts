@@ -93,7 +93,7 @@ type Standing = "voter" | "learner" | "removed";
 interface CommittedGroup {
   readonly commit: number;
   readonly standings: ReadonlyMap<bigint, Standing>;
-  /** Whether a witness may be set at that index. */
+  /** Whether the cluster may have a witness as of index `commit`. */
   readonly hasWitness: boolean;
   /** Whether an interrupted attempt has already appended the new generation. */
   readonly hasBegun: boolean;
@@ -162,12 +162,15 @@ function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigin
   return voters.length <= 2 && standings.get(self) === "voter";
 }
 
-/** Returns the change that removes the witness, if there is one, because the removed members may still use it. */
+/** Returns the change that removes the witness, if there is one. It must be removed because the removed members may still use it. */
 function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
   return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }
 
-/** Returns the changes that leave only this member. It becomes a voter first, because a Raft group must always have one. */
+/**
+ * Returns the membership changes that leave this member as the only one. It is made a voter first, because a Raft group must
+ * always have a voter.
+ */
 function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
   const self = storage.identity.memberId;
   const standing = standings.get(self);

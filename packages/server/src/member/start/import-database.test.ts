@@ -48,7 +48,7 @@ interface Left {
   readonly state: unknown;
 }
 
-/** Creates a data directory without a backend. */
+/** Creates a data directory as Go etcd would leave it, with a WAL but without an etcd-ts backend. */
 async function leave(options = {}): Promise<Left> {
   const host = new BareHost();
   const first = await host.start(options);
@@ -155,7 +155,7 @@ test("a database that cannot be imported completely is refused with the reason, 
   const path = `${snapshots}/db`;
   host.disk.place(path, end);
   await assert.rejects(host.begin({ version: "3.5.0" }), /db has storage version 3\.6\.0, but this server supports/);
-  // The last pages of the file hold keys.
+  // Corrupt the end of the file, whose pages hold keys.
   const damaged = end.slice().fill(0xff, end.length - 4096);
   host.disk.place(path, damaged);
   await assert.rejects(host.begin(), /snap\/db is damaged: bbolt file, offset/);

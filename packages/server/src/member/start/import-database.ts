@@ -130,7 +130,7 @@ async function findDatabase(
   const received = `${snapshotIndex.toString(16).padStart(16, "0")}.snap.db`;
   for (const name of ["db", received]) {
     const found = await openDatabase(disk, `${dir}/${name}`);
-    // Skip a database with applied index 0: the log then contains everything.
+    // Skip a database that is older than the snapshot. Also skip one with applied index 0, because the log then contains everything.
     if (found !== undefined && found.appliedIndex >= Math.max(snapshotIndex, 1)) return found;
     await found?.file.close();
   }
@@ -138,7 +138,10 @@ async function findDatabase(
   return undefined;
 }
 
-/** Finds an intact database that Go etcd has advanced past the backend's index. Without one, log replay updates the store. */
+/**
+ * Returns an intact Go etcd database whose applied index is past the backend's, or undefined if there is none. In that case log
+ * replay updates the store.
+ */
 async function findNewerDatabase(
   { ports, options, storage }: Omit<DatabaseImport, "backend">,
   storeIndex: number,
@@ -278,7 +281,10 @@ function encodeText(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** Sets and commits the index marker (`state/v2/index-marker.ts`) in a committed store, unless the cluster has one member or etcd maintained the v2 tree. */
+/**
+ * Sets the v2 index marker (`state/v2/index-marker.ts`) and commits it. The store must already be committed. Does nothing if the
+ * cluster has one member, or if Go etcd maintained the v2 tree.
+ */
 async function markImportedTree(backend: Backend): Promise<void> {
   const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });
   if (members.length < 2 || compareMinor(clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;

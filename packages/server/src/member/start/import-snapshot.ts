@@ -50,8 +50,8 @@ export async function importSnapshot({ ports, options, storage, backend }: Impor
 }
 
 /**
- * Throws if the import could lose v3 data. A directory of this server that lost its backend resembles a v2 backup, but has no
- * bbolt file and a cluster version of 3.0 or later.
+ * Throws if the import could lose v3 data. An etcd-ts data directory that lost its backend resembles a v2 backup. It is recognized
+ * by having no bbolt file and a cluster version of 3.0 or later.
  */
 async function checkNoV3(v2: V2Store, { ports, options }: Pick<Import, "ports" | "options">): Promise<void> {
   const paths = memberPaths(options);

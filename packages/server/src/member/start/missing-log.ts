@@ -12,7 +12,10 @@ export function missingLog({ path, wal }: { readonly path: string; readonly wal:
   );
 }
 
-/** Throws if a directory without a WAL has a backend. A new member creates its WAL first, so the WAL must be missing. */
+/**
+ * Throws if a directory without a WAL has a backend. A new member creates its WAL before its backend, so such a directory has lost
+ * its WAL or keeps it elsewhere.
+ */
 export async function refuseStoreWithoutLog(
   { disk, openBackend }: Pick<MemberPorts, "disk" | "openBackend">,
   options: Pick<MemberOptions, "dataDir" | "walDir">,
@@ -32,7 +35,7 @@ export async function refuseStoreWithoutLog(
   throw new Error(`${store} has no WAL in ${wal}, so a restore was interrupted: remove ${member} and restore again`);
 }
 
-/** Returns the path of the file that marks a directory as the cache of a journal. */
+/** Returns the path of the file that marks a data directory as the local cache of a PostgreSQL journal. */
 export function journalMarkerPath(options: Pick<MemberOptions, "dataDir" | "walDir">): string {
   return `${memberPaths(options).member}/journal`;
 }

@@ -31,8 +31,8 @@ export async function refuseIncomplete(disk: Disk, dataDir: string): Promise<voi
 }
 
 /**
- * Locks an unused directory and calls `fill`, which writes the member's files durably. Rejects without touching a directory that holds
- * data. If `fill` rejects, what it wrote is removed.
+ * Locks an unused directory and calls `fill`, which writes the member's files durably. If the directory already holds data,
+ * rejects without changing it. If `fill` rejects, the files that it wrote are removed.
  */
 export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () => Promise<void>): Promise<void> {
   const { dataDir } = target;
@@ -54,7 +54,10 @@ export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () 
   }
 }
 
-/** Locks the marker file to exclude concurrent builds. Throws if another build holds the lock, or has finished and removed the file. */
+/**
+ * Locks the marker file, so that only one process builds the directory. Throws if another process holds the lock, or has finished
+ * and removed the file.
+ */
 async function own(disk: Disk, marker: DiskFile): Promise<void> {
   if (marker.tryLock() && (await disk.stat(marker.path)) !== undefined) return;
   throw new Error(`another restore is writing to this data directory (${marker.path} is locked): wait for it`);
@@ -64,7 +67,7 @@ interface Build {
   readonly target: NewDirectory;
   readonly isRetry: boolean;
   readonly marker: DiskFile;
-  /** Paths that did not exist before this build started. */
+  /** Paths that did not exist before `buildDirectory` was called. */
   readonly created: readonly string[];
 }
 
@@ -91,7 +94,7 @@ async function whileLocked(disk: Disk, build: Build, fill: () => Promise<void>):
     await fill();
     await syncUpward(disk, snapshots);
   } catch (error) {
-    // Remove the marker last, so that it stays if the cleanup fails. A failed retry of an interrupted restore keeps it too.
+    // Remove the marker last, so that it stays if the cleanup fails. The marker also stays if a retry of an interrupted restore fails.
     const undo = async () => {
       await discard(disk, target);
       if (isRetry) return;
@@ -137,7 +140,7 @@ async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: New
   if (walDir !== undefined && (await contentsOf(disk, walDir)).length > 0) throw walInUse(walDir);
 }
 
-/** Throws if a retry's WAL directory is not empty and is not the one that the interrupted build recorded in the marker file. */
+/** Throws if, on a retry, the WAL directory is not empty and is not the one that the interrupted attempt recorded in the marker file. */
 async function refuseForeignWal(disk: Disk, { target: { walDir }, marker }: Build): Promise<void> {
   if (walDir === undefined || (await contentsOf(disk, walDir)).length === 0) return;
   const note = new Uint8Array(Math.min(await marker.sizeBytes(), noteBytesMax));
@@ -181,7 +184,10 @@ async function missingPaths(disk: Disk, target: DirectoryPaths): Promise<string[
   return missing;
 }
 
-/** Returns the paths in a directory, except file system entries such as `lost+found`. For a file, returns its own path. */
+/**
+ * Returns the paths in a directory, except those that the file system creates itself, such as `lost+found`. For a file, returns
+ * its own path.
+ */
 async function contentsOf(disk: Disk, path: string): Promise<string[]> {
   const found = await disk.stat(path);
   if (found?.kind !== "directory") return found === undefined ? [] : [path];

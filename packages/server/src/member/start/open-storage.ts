@@ -187,7 +187,7 @@ function pointOf(snapshot: Snapshot | undefined): { index: number; term: number 
   return { index, term };
 }
 
-/** Throws if the backend is ahead of the log (see the file header), or ends before the log begins. */
+/** Throws if the backend is ahead of the log, which means that WAL segments are missing, or if it ends before the log begins. */
 export function checkStoreBehindLog(raftLog: MemoryStorage, appliedIndex: number, storePath: string): void {
   const lastIndex = raftLog.lastIndex();
   if (appliedIndex > lastIndex) {

@@ -67,7 +67,7 @@ function hostOf({ others, discovery }: Start): BareHost {
   return host;
 }
 
-test("bootstrap: IDs derive from the peer URLs and the token, whatever the order in --initial-cluster", async () => {
+test("at bootstrap, member and cluster IDs derive from the peer URLs and the token, whatever the order in --initial-cluster", async () => {
   const host = new BareHost();
   const member = await host.begin(flags({ initialCluster: three.split(",").reverse().join(",") }));
   const ids = Object.values(urls).map(idOf);
@@ -78,13 +78,13 @@ test("bootstrap: IDs derive from the peer URLs and the token, whatever the order
   );
 });
 
-test("bootstrap: a member that its peers know, but that has never served, may still bootstrap", async () => {
+test("a member that its peers know, but that has never served clients, may still bootstrap", async () => {
   const host = hostOf({ others: { members: Object.values(urls).map((url) => memberAt(url)) } });
   const member = await host.begin(flags());
   assert.equal(member.memberId, idOf(urls.a));
 });
 
-test("bootstrap: unresponsive peers delay the start by at most a second", async () => {
+test("when a member bootstraps, unresponsive peers delay its start by at most a second", async () => {
   const host = new BareHost();
   host.peerClient = { ask: () => new Promise<PeerResponse>(() => {}) };
   const begun = host.begin(flags());
@@ -97,7 +97,7 @@ test("bootstrap: unresponsive peers delay the start by at most a second", async 
   assert.ok(host.clock.nowMs() <= 1_100);
 });
 
-test("joining: the IDs come from the cluster, matched by peer URL", async () => {
+test("a joining member gets its member ID and cluster ID from the running cluster, which lists it under its peer URL", async () => {
   const members = [memberAt(urls.a, { id: 77n, isLearner: true }), memberAt(urls.b), memberAt(urls.c)];
   const host = hostOf({ others: { members } });
   const member = await host.begin(flags({ initialClusterState: "existing" }));
@@ -105,7 +105,7 @@ test("joining: the IDs come from the cluster, matched by peer URL", async () => 
   assert.equal(member.membership.members.length, 0, "who belongs to it comes through the log");
 });
 
-test("joining: peer URLs may use other host names for the same addresses", async () => {
+test("a joining member's peer URLs may use different host names that resolve to the same addresses", async () => {
   const members = ["http://m-a:2380", "http://m-b:2380", urls.c].map((url) => memberAt(url));
   const host = hostOf({ others: { members } });
   const addresses: Record<string, string> = { "m-a": "10.0.0.1", "m-b": "10.0.0.2" };
@@ -115,7 +115,7 @@ test("joining: peer URLs may use other host names for the same addresses", async
   await joined.stop();
 });
 
-test("discovery: the member ID derives from the member's peer URLs, and the cluster ID from the IDs of all registered members", async () => {
+test("with discovery, the member ID derives from the member's peer URLs, and the cluster ID from the IDs of all registered members", async () => {
   const asked: DiscoveringMember[] = [];
   const join = async (self: DiscoveringMember) => {
     asked.push(self);
@@ -128,7 +128,7 @@ test("discovery: the member ID derives from the member's peer URLs, and the clus
   assert.deepEqual(asked, [{ memberId: ids[0]!, entry: `a=${urls.a}`, resuming: false }]);
 });
 
-test("DNS lookup: the result is treated like --initial-cluster", async () => {
+test("members that are found by DNS lookup are treated as if --initial-cluster listed them", async () => {
   const host = hostOf({ discovery: { kind: "look-up", lookUp: async () => three } });
   const member = await host.begin(flags({ initialCluster: "" }));
   assert.equal(member.clusterId, computeClusterId(Object.values(urls).map(idOf)));

@@ -145,7 +145,7 @@ test("revisions lose no precision after the largest allowed --bump-revision", as
   assert.equal(KeyValue.decode(member.store.get(text("later"), 9e15 + 1)!).modRevision, 9e15 + 1);
 });
 
-test("--bump-revision is added to the compacted revision if that is higher than the revision of the last record", async () => {
+test("--bump-revision is added to the compacted revision if bumping the last record's revision would not exceed it", async () => {
   const host = new BareHost();
   async function* compacted() {
     yield* snapshot([2]);

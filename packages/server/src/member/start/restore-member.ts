@@ -165,7 +165,8 @@ function bumpRevision(
   const finished = backend.get(buckets.meta, new TextEncoder().encode("finishedCompactRev"));
   const compacted = finished === undefined ? 0 : decodeRevisionKey(finished).main;
 
-  // Bump from the last record, as etcd's tool does. If the result would not exceed the compacted revision, bump from that instead.
+  // Bump from the revision of the last record, as Go etcd's etcdutl does. If the result would not exceed the compacted revision, bump
+  // from the compacted revision instead.
   const base = from + revisionBump > compacted ? from : compacted;
   checkBump(base, revisionBump);
   const revision = base + revisionBump;

@@ -38,13 +38,16 @@ export interface MemberCallbacks {
   onRemoved(): void;
   /** Finds the cluster to bootstrap or join. If set, it is used instead of `--initial-cluster` and discovery. */
   readonly planner?: StartPlanner;
-  /** Called once the WAL is open, before the planner. `raftLog` is the live log, which keeps changing while the member runs. */
+  /** Called once the WAL is open, before `planner.opened`. `raftLog` is the live log, which keeps changing while the member runs. */
   onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
   /** Called once the store is open, before the member runs. A rejection fails the start. */
   onStoreOpened?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
 }
 
-/** Finds a member's cluster. Its methods run under the lock of the data directory; a rejection fails the start. */
+/**
+ * Determines the cluster that a new member bootstraps or joins. Its methods run under the lock of the data directory; a rejection
+ * fails the start.
+ */
 export interface StartPlanner {
   /** Returns the identity for a new WAL. */
   create(): Promise<Identity>;

@@ -103,7 +103,7 @@ export class BareHost extends HostFixture {
 /** Returns the bytes of a text in UTF-8. */
 export const text = (value: string): Uint8Array<ArrayBuffer> => new TextEncoder().encode(value);
 
-/** Puts a key with its own name as the value, and waits. */
+/** Puts a key whose value is the key itself, and resolves when the put completes. */
 export function put(host: HostFixture, member: Member, key: string): Promise<unknown> {
   const request = PutRequest.encode(PutRequest.create({ key: text(key), value: text(key) }));
   return host.done((done) => member.propose("put", request, done as RequestDone<"put">));

@@ -1,4 +1,4 @@
-/** Puts whose outcome and effect a test can inspect while it controls the time. */
+/** Proposes puts whose outcome and effect a test can inspect while it controls the fake clock. */
 import { PutRequest } from "@etcd-ts/proto";
 import type { MemberCore } from "../member-core.ts";
 
