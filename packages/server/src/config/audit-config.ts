@@ -7,7 +7,7 @@ const bytesPerMebibyte = 1024 * 1024;
 
 /** Where the audit log goes, what it records, and what happens when it cannot be written. */
 export interface AuditConfig {
-  /** A file path, or `stdout`. */
+  /** The destination of the audit log: a file path, or `stdout`. */
   readonly path: string;
   readonly logsReads: boolean;
   readonly onFailure: AuditFailurePolicy;

@@ -215,7 +215,10 @@ function readLimits(settings: Settings, { warn }: BuildOptions) {
   };
 }
 
-/** Reads the settings of the corruption and downgrade checks. For two of them, a feature gate overrides the flag of 3.4 and 3.5. */
+/**
+ * Reads the settings of the corruption and downgrade checks. The gates `InitialCorruptCheck` and `CompactHashCheck` override the
+ * corresponding flags of 3.4 and 3.5.
+ */
 function readChecks(settings: Settings) {
   const gates = settings.gates("feature-gates");
   const isOn = (gate: string, flag: string) => gates.get(gate) ?? settings.switch(flag);

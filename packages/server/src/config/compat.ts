@@ -11,7 +11,10 @@ export function isLegacy(compat: Compat): compat is LegacyCompat {
   return compat.startsWith("0.");
 }
 
-/** The versions reported to clients, which are those of the releases whose responses were recorded. */
+/**
+ * The version that is reported to clients for each emulated release. It is the version of the Go etcd whose responses were
+ * recorded as the reference.
+ */
 export const reportedVersions: Readonly<Record<Compat, string>> = {
   "0.2": "0.2.0-rc1",
   "0.3": "0.3.0",

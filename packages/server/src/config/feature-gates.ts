@@ -37,7 +37,7 @@ export interface Feature {
   readonly isEnabled: boolean;
 }
 
-/** Returns every feature and whether it is enabled. One that has no effect in this server is reported at its default. */
+/** Returns every feature gate and whether it is enabled. A gate that has no effect in this server is reported with its default value. */
 export function readFeatures(settings: Settings): Feature[] {
   const given = settings.gates("feature-gates");
   return Object.entries(gates).map(([name, { on, missed }]) => ({

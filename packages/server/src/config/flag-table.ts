@@ -42,7 +42,10 @@ export interface FlagRow {
   /** Set for an `inert` flag that logs its own warning instead of the generic one. */
   readonly hasOwnWarning?: true;
   readonly choices?: readonly string[];
-  /** A choice that etcd 3.7 rejects. It is an error only on the command line: config files and environments often list all of 3.5's defaults. */
+  /**
+   * A value of this flag that etcd 3.7 no longer accepts. It is an error only on the command line, because config files and
+   * environments often list all of 3.5's defaults.
+   */
   readonly pastChoice?: string;
   /** The key in the config file, if it differs from the flag's name. */
   readonly file?: string;
@@ -50,11 +53,11 @@ export interface FlagRow {
   readonly value34?: string;
   /** The default under `--compat 2.3`, where it differs from that of 3.4. */
   readonly value23?: string;
-  /** The default under older releases, where it differs from that of 2.3. */
+  /** The default under `--compat` 0.2 to 0.4, where it differs from that of 2.3. */
   readonly value04?: string;
-  /** Removed from etcd by 3.7, but accepted here because manifests and systemd units for older releases use it. */
+  /** Whether the flag was removed from etcd by 3.7. It is accepted here because manifests and systemd units for older releases use it. */
   readonly isOld?: true;
-  /** Only defined under releases before 2.0. */
+  /** Whether the flag exists only when a release before 2.0 is emulated. */
   readonly only04?: true;
   /** The flag's current name, if this row is a deprecated alias. */
   readonly twinOf?: string;
@@ -79,7 +82,10 @@ const inPeerTls = (key: string) => ({ file: `peer-transport-security.${key}` });
 const inDiscovery = (key: string) => ({ file: `discovery-config.${key}` });
 const isOld = { isOld: true } as const;
 
-/** Releases 0.2 to 0.4 used ports 4001 and 7001; 2.3 listened on both the old and the new ports. */
+/**
+ * The default client URLs of old releases. 0.2 to 0.4 used ports 4001 (clients) and 7001 (peers); 2.3 listened on both the old and
+ * the new ports.
+ */
 const clientPorts = {
   value23: "http://localhost:2379,http://localhost:4001",
   value04: "http://127.0.0.1:4001",

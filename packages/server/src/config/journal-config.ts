@@ -10,9 +10,9 @@ export interface JournalConfig {
   readonly checkpointIntervalMs: number;
 }
 
-/** Flags that request something that a journal server cannot do. */
+/** The flags that conflict with `--journal-url`, because they request something that a journal server cannot do. */
 const conflicting = ["force-new-cluster", "discovery", "discovery-srv", "discovery-token", "discovery-endpoints"];
-/** Flags that only configure Raft. Manifests often set them, so they are accepted. */
+/** Flags that only configure Raft. Deployment manifests often set them, so a journal server accepts them. */
 const raftOnly = [
   "listen-peer-urls",
   "initial-advertise-peer-urls",

@@ -1,4 +1,4 @@
-/** Reads `--log-rotation-config-json`: the settings of lumberjack, which rotates etcd's log. */
+/** Reads `--log-rotation-config-json`, which holds the settings of lumberjack, the Go library that rotates etcd's log. */
 
 import type { LogRotation } from "../ports/index.ts";
 import type { Parsed } from "../state/membership/index.ts";

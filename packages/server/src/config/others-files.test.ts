@@ -102,7 +102,7 @@ test("numbers may have underscores, and log rotation settings may be null", () =
     assert.deepEqual(started([...rotating, `--log-rotation-config-json=${json}`]).config, started(rotating).config);
 });
 
-test("a certificate validity of zero in a config file means the default", () => {
+test("self-signed-cert-validity: 0 in a config file selects the default of one year", () => {
   const readFile = () => Buffer.from("self-signed-cert-validity: 0\nclient-transport-security: { auto-tls: true }");
   const result = parseConfig({ argv: ["--config-file=etcd.yml"], env: {}, readFile, parseYaml, build });
 

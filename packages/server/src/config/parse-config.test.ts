@@ -86,7 +86,7 @@ test("--compat 3.4 selects the defaults and flag names of 3.4", () => {
   assert.equal(accepted("--compat=3.4 --debug").log.level, "debug");
 });
 
-test("arguments are parsed as by Go's flag package", () => {
+test("command-line arguments are parsed by the rules of Go's flag package", () => {
   assert.equal(accepted("-name m1").name, "m1");
   assert.equal(accepted("--name=m1").name, "m1");
   assert.equal(accepted("--name m1 --name m2").name, "m2");

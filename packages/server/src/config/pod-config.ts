@@ -30,7 +30,10 @@ const required = [
 const refuse = (reason: string) =>
   ({ ok: false, error: `etcd statefulset runs in the Helm chart's pods: ${reason}` }) as const;
 
-/** Returns the pod that the environment describes. In the two URLs, `{ordinal}` stands for a pod's ordinal. */
+/**
+ * Returns the pod's configuration from the environment. In `MEMBER_PEER_URL` and `MEMBER_CLIENT_URL`, `{ordinal}` stands for a
+ * pod's ordinal.
+ */
 export function readPodConfig(env: Readonly<Record<string, string | undefined>>): Parsed<PodConfig> {
   const missing = required.filter((name) => !env[name]);
   if (missing.length > 0) return refuse(`${missing.join(", ")} must be set`);

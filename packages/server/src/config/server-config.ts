@@ -37,13 +37,13 @@ export type AutoCompaction =
 export interface LogConfig {
   readonly level: LogLevel;
   readonly format: "json" | "console";
-  /** `stderr`, `stdout`, `systemd/journal` or file paths; `default` is already resolved to `stderr`. */
+  /** The log destinations: `stderr`, `stdout`, `systemd/journal` or file paths. `default` is already resolved to `stderr`. */
   readonly outputs: readonly string[];
   /** Rotation of the single log file among the outputs; if absent, the file is never rotated. */
   readonly rotation?: LogRotation;
 }
 
-/** The number of active machines in a pre-2.0 cluster, and when standbys replace them. */
+/** The cluster size settings of releases before 2.0: the number of active machines, and the delays with which standbys replace them. */
 export interface LegacyClusterConfig {
   readonly activeSize: number;
   readonly removeDelayMs: number;

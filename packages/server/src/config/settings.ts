@@ -1,6 +1,6 @@
 /**
- * The value of every flag: what was set, or else the emulated release's default. It also separates known flags from
- * supported ones: a flag whose feature is not implemented may only have its default.
+ * The value of every flag: the one that was set, or else the emulated release's default. A flag that is known but whose feature is
+ * not implemented may only have its default value.
  */
 import type { MemberUrl, Parsed } from "../state/membership/index.ts";
 import { quote } from "../state/membership/index.ts";
@@ -119,7 +119,7 @@ export function defaultText(row: FlagRow, compat: Compat): string {
   return { "2.3": of23, "3.4": of34, "3.7": row.value }[compat];
 }
 
-/** Returns whether a label refers to a command-line flag. */
+/** Returns whether a setting's source label refers to a command-line flag. */
 function isTyped(label: string): boolean {
   return label.startsWith("flag ");
 }

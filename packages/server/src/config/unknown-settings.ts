@@ -7,7 +7,7 @@ import { flagRows } from "./flag-table.ts";
 
 /** A key that is not a known setting at its position in the file. */
 export interface UnknownSetting {
-  /** The path of its section, followed by a dot; empty at the top level. */
+  /** The path of the config file section that contains the key, followed by a dot; empty at the top level. */
   readonly prefix: string;
   readonly key: string;
   readonly value: unknown;
@@ -15,10 +15,10 @@ export interface UnknownSetting {
 
 /** Every key that is valid in some section of the config file. */
 const knownKeys = new Set([...flagRows.values()].flatMap((row) => (row.file ?? row.name).split(".")));
-/** Names of settings that protect access or data when they are set. */
+/** Matches the names of settings that protect access or data when they are set. */
 const protecting =
   /secur|cert|key|\bca\b|crl|auth|tls|cipher|allowed|whitelist|cors|bcrypt|read-only|audit|backup|journal|witness|replica|initial-root|spiffe/;
-/** Names of settings that are safer when disabled. */
+/** Matches the names of settings that are safer when disabled. */
 const exposing = /insecure|enable-v2|enable-grpc-gateway|dashboard$/;
 const off = /^(false|n|no|off)$/i;
 

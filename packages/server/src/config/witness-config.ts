@@ -1,4 +1,4 @@
-/** Reads the flag of the witness. */
+/** Reads and validates the `--witness-url` flag. */
 import { parseArchiveUrl } from "../features/backup/archive/index.ts";
 import type { Parsed } from "../state/membership/index.ts";
 import type { Settings } from "./settings.ts";

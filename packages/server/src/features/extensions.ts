@@ -1,4 +1,7 @@
-/** The one list of replicated extensions. Everything that applies, copies or exports the state takes them from here. */
+/**
+ * The single list of replicated extensions. All code that applies, copies or exports the replicated state takes the extensions
+ * from here.
+ */
 
 import { type Extension, type Extensions, kindsOf, snapshotPrefixesOf } from "../state/apply/index.ts";
 import { autopilotExtension } from "./autopilot/index.ts";
@@ -16,7 +19,7 @@ const byName = {
 /** The descriptors of all extensions of this release. */
 export const extensions: readonly Extension[] = Object.values(byName);
 
-/** The kinds of entry that this release can apply. */
+/** The kinds of extension log entry that this release can apply. */
 export const extensionKinds: readonly string[] = kindsOf(extensions);
 
 /** The key prefixes of those extension records that are included in snapshot files. */

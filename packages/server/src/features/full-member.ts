@@ -29,13 +29,13 @@ export interface FeaturePorts {
   readonly replicaSource?: ReplicaSource | undefined;
   /** The destination of continuous backup, with its schedule. If absent, backup is off. */
   readonly backup?: BackupOptions | undefined;
-  /** The access to witness stores. If absent, the member cannot use a witness. */
+  /** The options for accessing a witness's object store. If absent, the member cannot use a witness. */
   readonly witness?: WitnessOptions | undefined;
   /** Authenticates requests on the peer port to leave the cluster. If absent, such requests are not supported. */
   readonly peerAuth?: PeerAuth | undefined;
   /** The root user of a new cluster. If absent, the member neither sets it up nor waits for peers that do. */
   readonly initialAuth?: InitialAuthOptions | undefined;
-  /** Replaces the extensions of this release. Only tests set it. */
+  /** A list of extensions to use instead of this release's own. Only tests set it. */
   readonly extensions?: readonly Extension[];
 }
 
@@ -49,9 +49,9 @@ export interface Features {
   /** The scheduler of reads and the memory limit, which all APIs share. */
   readonly overload: Overload;
   readonly traffic: ClientTraffic;
-  /** The status and the promotion of a replica cluster. */
+  /** Reports the status of a replica cluster, and promotes it. */
   readonly replica: Replica;
-  /** The leader's automatic actions; undefined on a journal, which has no membership to manage. */
+  /** The autopilot, which runs the leader's automatic actions. Undefined on a journal server, which has no membership to manage. */
   readonly autopilot: Autopilot | undefined;
   readonly doctor: Doctor;
   readonly witness: Witness;

@@ -69,7 +69,7 @@ interface QuotaCall {
 function readableQuotas(member: V3Member, { call, router }: QuotaCall): quotapb.PrefixQuota[] {
   return member.state.quotas.prefixes.list().filter(({ prefix }) => {
     const refusal = refusalIn(() => router.callers.mustRead(call, keysBelow(prefix)));
-    // An outdated token must make the client log in again, not hide the quotas.
+    // Rethrow errors other than `permissionDenied`: an outdated token must make the client log in again, not hide the quotas.
     if (refusal !== undefined && !(refusal instanceof EtcdError && refusal.code === "permissionDenied")) throw refusal;
     return refusal === undefined;
   });

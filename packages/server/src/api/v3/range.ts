@@ -17,7 +17,10 @@ import { isOf34, type V3Member } from "./v3-member.ts";
 const { RangeResponseRaw } = raw;
 /** Maximum bytes of records and number of keys that a range reads before it first yields. */
 const firstSlice = { bytesMax: 512 * 1024, keysMax: 2048 } as const;
-/** Maximum bytes and keys that a long range reads between later yields: a fraction of a millisecond of work. */
+/**
+ * Maximum bytes and keys that a long range reads between two yields, after its first batch. This is a fraction of a millisecond of
+ * work.
+ */
 const slice = { bytesMax: 256 * 1024, keysMax: 512 } as const;
 /** Maximum bytes and keys read per piece of a response that is being sent: about what a connection buffers before backpressure. */
 const piece = { bytesMax: 128 * 1024, keysMax: 512 } as const;
@@ -65,7 +68,8 @@ function read(from: RangeCall, request: RangeRequest): void {
   if (request.rangeEnd.length > 0) return reads.serve(call, () => readInterval(from, request), failureOf(from));
   const found = unwrap(member.store.range(request));
   if ((found.kvs[0]?.length ?? 0) <= unqueuedBytesMax) return respond(from, found);
-  // Read again in the connection's turn, so that a queued call holds no value.
+  // The value is large, so queue the call and read the key again when its connection is served. A queued call then holds no value in
+  // memory.
   const respondNow = () => respond(from, unwrap(member.store.rangeAt(member.store.currentRevision, request)));
   reads.serve(call, respondNow, failureOf(from));
 }
@@ -141,7 +145,7 @@ function* longRange(from: RangeCall, request: RangeRequest, range: OpenRange): L
   try {
     if (reads.reading.hasRoom && reads.memory?.hasRoomFor("large") !== false) yield reads.reading;
     else {
-      // A queued range holds no cursor or data; it is read again from the start once it gets a slot.
+      // Close the range, so that it holds no cursor or data while it is queued. It is read again from the start once it gets a slot.
       close(range);
       yield reads.reading;
       range.cursor = unwrap(member.store.openRange(request));
@@ -198,7 +202,7 @@ function* collectOnThread(
   return sizeBytes;
 }
 
-/** Waits for `RemoteKvs.append`, and keeps the store's file open for it. */
+/** Calls `RemoteKvs.append` and waits for its result, keeping the store's file open until then. */
 function* appendOnThread(
   remote: RemoteKvs,
   cursor: RangeCursor,
@@ -251,7 +255,7 @@ function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange):
   }
 
   pieces.write(tail);
-  // A no-op if all announced bytes were written.
+  // Abort the response if it is incomplete. This does nothing if all announced bytes were written.
   pieces.abort();
 }
 

@@ -69,7 +69,8 @@ function readShort(store: MvccStore, request: TxnRequest): raw.TxnResponseRaw | 
 }
 
 /**
- * Serves a read-only transaction in slices. It is re-evaluated once it has a slot, and holds nothing while it waits.
+ * Serves a read-only transaction in slices. The transaction holds nothing while it waits for a slot, and is evaluated again once
+ * it has one.
  */
 function* longTxn({ member, reads, call }: ReadTxnParts, request: TxnRequest): LongRead {
   const { store } = member;

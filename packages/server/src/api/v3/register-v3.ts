@@ -47,7 +47,7 @@ export interface V3Parts {
   readonly log: Logger;
   /** Authentication support. If absent, the Auth service is not registered. */
   readonly login?: LoginParts;
-  /** Identifies callers, also for the HTTP APIs. Default: a new one from `createCallers`. */
+  /** Identifies the callers of requests, also for the HTTP APIs. Default: a new instance from `createCallers`. */
   readonly callers?: Callers;
   /** Creates the SHA-256 digest of a snapshot. If absent, Snapshot is not registered. */
   readonly openSha256?: OpenDigest;

@@ -34,7 +34,7 @@ export function callerOf({ metadata, peer, path }: ServerCall, signal: AbortSign
   return { metadata, peer: { ...peer, isNested: true, outerMethod: path }, signal };
 }
 
-/** Returns the gRPC status for the failure of an inner call. */
+/** Converts the error of a nested in-process call to the gRPC status that the client receives. */
 export function statusForCaller(error: unknown): GrpcStatus {
   if (error instanceof LocalCallError) return error.status;
   if (error instanceof EtcdError) {

@@ -97,7 +97,7 @@ function* sentSnapshot({ member, reads, openSha256, call, log, progress }: SentS
   log.info("successfully sent database snapshot to client");
 }
 
-/** Waits for a promise in a long read; returns or throws what it settles to. */
+/** The equivalent of `await` inside a long read's generator: returns the promise's value, or throws its error. */
 function* resolved<Value>(promise: Promise<Value>): Generator<Writable, Value> {
   let settled: { readonly value: Value } | { readonly error: unknown } | undefined;
   const settling = promise.then(

@@ -49,7 +49,10 @@ export class TxnStream {
     this.#open(store, txn);
   }
 
-  /** Continues to compute the ranges' encoded sizes, within the limits of `slice`. Returns true once all sizes are known. */
+  /**
+   * Computes the encoded sizes of the remaining ranges, reading at most the bytes and keys that `slice` allows. Returns true once
+   * all sizes are known.
+   */
   measure(): boolean {
     let { bytesMax, keysMax }: { bytesMax: number; keysMax: number } = slice;
     for (const range of this.#unmeasured) {

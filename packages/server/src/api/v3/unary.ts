@@ -13,7 +13,10 @@ import type { V3Member } from "./v3-member.ts";
 /** The callback by which a handler responds. It is called once, with either the error or the response. */
 export type Reply<Response> = (error: Error | undefined, response?: Response) => void;
 
-/** Wraps a reply so that it fills in the response header; an applied request's response has only the revision. */
+/**
+ * Wraps a reply callback so that it completes the response header. The response of an applied request has only the revision in its
+ * header.
+ */
 export function completed<Response extends { header: ResponseHeader | undefined }>(
   member: V3Member,
   reply: Reply<Response>,

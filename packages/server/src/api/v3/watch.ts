@@ -21,7 +21,10 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** The status of a stream whose revision is compacted during delivery. Clients resume on `unavailable`, and then see the compaction. */
+/**
+ * The gRPC status that ends a watch stream if a revision is compacted while its events are being sent. Clients resume on
+ * `unavailable`, and then learn of the compaction.
+ */
 const compactedMeanwhile = { code: grpcCodes.unavailable, message: "mvcc: revision was compacted during its delivery" };
 
 /** Returns the handlers of the Watch service. */
@@ -37,7 +40,10 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
       const allowance = watchAllowanceOf(router, member, call);
       // Limit unread data, so that events for a slow reader are batched into fewer responses.
       call.limitUnread();
-      /** Cancels a watch creation's wait for memory; set only during that wait. Later requests wait too, to keep responses in order. */
+      /**
+       * A function that cancels the wait of a watch creation for memory; set only during that wait. Later requests on the stream
+       * wait too, to keep responses in order.
+       */
       let abandonWait: (() => boolean) | undefined;
       const readOn = (): void => {
         if (!stream.paused && abandonWait === undefined) call.resumeReading();
@@ -69,7 +75,8 @@ export function watchHandlers(router: V3Router, member: V3Member): Handlers<"Wat
           if (delay === undefined) return serve(request);
           let isOver = false;
           const abandon = delay.start(call.deadlineMs, (refusal) => {
-            // Clients give up on a refused watch, but resume a stream that a stopping member has ended.
+            // If the member is stopping, end the stream instead of refusing the watch: clients give up on a refused watch, but resume
+            // a stream that has ended.
             if (refusal?.code === grpcCodes.unavailable) {
               call.end(refusal);
               return close();
@@ -95,7 +102,8 @@ function sinkOf(
   { memory, scheduler }: V3Member["overload"],
   handler: { readOn(): void; close(): void },
 ): WatchSink {
-  // Report queued bytes at once, because one event can fill the queues of thousands of streams before any timer runs.
+  // Report queued bytes to the memory guard at once, because one event can fill the queues of thousands of streams before any timer
+  // runs.
   const queued = (bytes: Uint8Array) => {
     memory.allocated(bytes.length);
     return false;
@@ -141,7 +149,7 @@ interface WatchAllowance {
 
 const unlimited: WatchAllowance = { refusal: () => undefined, hold() {} };
 
-/** Returns the allowance of a stream. The watches by which the server waits for a lock or an election do not count. */
+/** Returns the `WatchAllowance` of a stream. The internal watches with which the server waits for a lock or an election do not count. */
 function watchAllowanceOf({ callers }: V3Router, { traffic }: V3Member, call: StreamCall): WatchAllowance {
   if ((call.peer as CallPeer).isNested === true) return unlimited;
   // The client that was identified when the last watch was created. It is saved because its token may expire before its watches end.

@@ -41,7 +41,10 @@ export function respondToWriteTxn({ router, member, reads, call }: ReadTxnParts,
   call.onCancel(reads.run(send(), (error) => failCall(router, call, error), call));
 }
 
-/** Reports a write to the observers ahead of its long response. Returns false, and fails the call, if it must not be acknowledged. */
+/**
+ * Reports a write to the request observers before its long response is sent. If the write must not be acknowledged, fails the call
+ * and returns false.
+ */
 export function* reportWrite(call: UnaryCall, summary: Uint8Array): Generator<Writable, boolean, void> {
   if (!(call instanceof AdmittedUnary)) return true;
 

@@ -72,7 +72,7 @@ export class ClientServer {
   readonly #pages = new Map<Dialect, PageServer>();
   readonly #metricsPages: PageServer;
   readonly #limit = new ConnectionLimit({ descriptors: descriptorLimit() });
-  /** Undefined if the dashboard is disabled or there is no HTTP listener. */
+  /** The web dashboard; undefined if it is disabled or there is no HTTP listener. */
   readonly dashboard: Dashboard | undefined;
   /** Authenticates the HTTP routes of all listeners, including those for peers. */
   readonly access: HttpAccess;

@@ -52,7 +52,10 @@ export class ClientThreads {
     return this.#traffic?.around(observer) ?? observer;
   }
 
-  /** Starts a fixed number of threads, which load while the member waits for a leader. For `auto`, starts to watch the load. */
+  /**
+   * If the number of I/O threads is fixed, starts them, so that they initialize while the member waits for a leader. For `auto`,
+   * starts to monitor the client traffic.
+   */
   start(server: Pick<IoThreadsOptions, "grpc" | "limits" | "observer">): void {
     const { memory, scheduler, limit, clock, log } = this.#parts;
     const countMax = this.#countMax;

@@ -138,7 +138,7 @@ test("stopping a member ends the streams of its dashboard pages", async () => {
   await stopped;
 });
 
-test("a read-only dashboard rejects writes from its own page at any address, but not from other clients", async (t) => {
+test("a read-only dashboard rejects writes from its own page on any API path, but does not reject writes from other clients", async (t) => {
   const { ask } = await serve(t, { "dashboard-read-only": true });
   assert.equal((await put(ask, "a")).status, 403);
   const direct = (headers: Readonly<Record<string, string>>) =>

@@ -109,8 +109,8 @@ export class Dashboard {
   }
 
   /**
-   * Returns the transport to other members. It uses their peer ports, unless the cluster has a relay. In that case this method also
-   * starts to serve the requests that arrive through the relay.
+   * Returns the transport to other members' dashboards. It uses their peer ports, unless the cluster has a `relay` for such
+   * requests. In that case this method also starts to serve the requests that arrive through the relay.
    */
   #connect(peers: PeerClient): DashboardPeers {
     const { relay } = this.#parts.member.cluster;

@@ -1,4 +1,4 @@
-// A unit test: the metrics adapter that this file imports does no I/O.
+// This is a unit test although it imports the metrics adapter, because that adapter does no I/O.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";
@@ -43,7 +43,7 @@ test("the last hour's history shows a burst of puts from ten minutes ago, at a r
   assert.deepEqual([series.leases.at(-1), series.cpu.at(-1)], [2, 0.25]);
 });
 
-test("a page that keeps polling gets each second's sample once", () => {
+test("a dashboard page that keeps polling the history gets each second's sample exactly once", () => {
   const { clock, history, run } = start();
   run(10, 1);
   let sinceMs = clock.wallMs() - 5_000;

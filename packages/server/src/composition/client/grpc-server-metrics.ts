@@ -74,7 +74,7 @@ export class GrpcServerMetrics implements WireObserver {
   /** Unary and stream request counters, keyed by client API version. */
   readonly #versions = new Map<string, Requests>();
   readonly #unversioned: Requests;
-  /** Latency of reads. All other requests are timed as they pass through the Raft log. */
+  /** Latency metrics of reads. All other requests are timed as they pass through the Raft log. */
   readonly #responseTimes: RequestTimes;
   readonly #receivedBytes: Counter;
   readonly #sentBytes: Counter;

@@ -23,7 +23,10 @@ export interface HttpAccessParts {
 /** The subset of `HttpAccess` that the routes of a listener need. */
 export type RouteProtection = Pick<HttpAccess, "protect" | "onLoginRequired">;
 
-/** Limits of the queue of Basic auth password checks. It is separate so that wrong passwords, which anyone can send, delay no v3 login. */
+/**
+ * Limits of the queue of Basic auth password checks. The queue is separate so that wrong passwords, which anyone can send, do not
+ * delay v3 logins.
+ */
 const basicAuthLine = { runningMax: 1, waitingMax: 64 };
 const warningIntervalMs = 1_000;
 

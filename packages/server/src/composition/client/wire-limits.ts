@@ -8,7 +8,7 @@ import { type MemoryGuard, memoryPressures, takesUploads } from "../../features/
 
 /** Minimum size in bytes of a stream's initial flow control window: one HTTP/2 frame. A larger request takes an extra round trip. */
 const streamWindowSizeMin = 16 * 1024;
-/** The divisor that derives a stream's initial window size from the memory budget for proposals. */
+/** A stream's initial flow-control window is the memory budget for proposals divided by this number. */
 const streamsPerBudget = 1024;
 /** Allowance for request overhead on top of `--max-request-bytes`, as in etcd. */
 const requestOverheadBytes = 512 * 1024;
@@ -45,7 +45,7 @@ export function grpcLimitsOf(
   };
 }
 
-/** Returns the pool for the large requests of all client connections; undefined without a memory limit. */
+/** Returns the memory pool that all client connections share for receiving large requests; undefined without a memory limit. */
 export function uploadPoolOf(memory: MemoryGuard, clock: WireClock): UploadPool | undefined {
   const bytesMax = memory.budgets.uploadBytes;
   return Number.isFinite(bytesMax)

@@ -75,7 +75,10 @@ export interface EmbeddedOptions {
   readonly earlierUrls?: readonly string[] | undefined;
   /** An abort signal that cancels the start while the member waits for a quorum. */
   readonly signal?: AbortSignal | undefined;
-  /** Called when the in-memory store is opened, with a function that copies the data even if the start fails. */
+  /**
+   * Called when the in-memory store has been opened. It receives a function that copies the store's data, and that works even if
+   * the start then fails.
+   */
   readonly onOpen?: ((copyData: EmbeddedMember["copyData"]) => void) | undefined;
   /** Receives a warning if the start has to wait because another server uses the data directory. */
   readonly warn?: ((message: string) => void) | undefined;
@@ -150,7 +153,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
   });
 
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
-  // Clients use the URLs in the member list, and an ephemeral port is known only now.
+  // Publish the actual URLs, because clients use the URLs in the member list, and an ephemeral port is known only after listening.
   if (config.listenClientUrls.some(({ port }) => Number(port) === 0)) {
     await Promise.race([server.member.published(urls), cancelled]).catch(async (error: unknown) => {
       await server.stop(0);

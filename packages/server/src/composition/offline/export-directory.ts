@@ -15,7 +15,10 @@ import type { QuotaRules } from "../../state/quota/index.ts";
 import { readQuotaRules } from "../../state/quota/index.ts";
 import { unreadMetrics, whileStopped } from "./data-directory.ts";
 
-/** The default of `--bcrypt-cost`, for passwords that a member of etcd 3.4 wrote to the WAL in plain text. */
+/**
+ * The bcrypt cost for hashing the passwords that a member of etcd 3.4 wrote to the WAL in plain text. It is the default of
+ * `--bcrypt-cost`.
+ */
 const bcryptCost = 10;
 
 /** The directory to export. If `snapshotPath` is set, a snapshot is saved there and the directory is not converted. */

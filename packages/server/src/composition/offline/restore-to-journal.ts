@@ -1,10 +1,10 @@
-/** Restores to a PostgreSQL journal by way of a temporary data directory, so that every kind of restore can end in a journal. */
+/** Restores to a PostgreSQL journal through a temporary data directory, so that every kind of restore supports a journal as its target. */
 import { LmdbBackend, NodeDisk, NodeRandom, openSha256, PostgresJournal } from "../../adapters/index.ts";
 import { checkRestorable, JournalUnavailableError, restoreJournal } from "../../features/journal/index.ts";
 import { memberPaths } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 
-/** The journal to restore to, and the restore that provides its data. */
+/** The URL of the journal to restore to, and the function that restores the data for it. */
 export interface JournalRestore {
   readonly url: string;
   /** The parent directory of the temporary data directory. It needs enough free space for the store. */

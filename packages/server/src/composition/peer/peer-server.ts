@@ -101,7 +101,7 @@ export class PeerServer {
     return this.#listeners.map(({ address }) => address);
   }
 
-  /** A client for members that are not peers yet. Each request has a timeout. */
+  /** A client for requests to servers that are not peers yet. Each request has a timeout. */
   get client(): PeerClient {
     return {
       ask: (url, request) => this.#connector.request(url, { ...request, headers: {}, timeoutMs: peerRequestTimeoutMs }),
@@ -157,7 +157,7 @@ export class PeerServer {
           return textResponse(403, "requests from browsers are not accepted");
         const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
-        // These routes never block for long, so client disconnects are not signaled.
+        // The signal is never aborted: these routes never block for long, so they need not learn that the client has disconnected.
         const { signal } = new AbortController();
         const response = this.#pages?.({ ...request, query: "", body, tls: undefined, signal });
         if (response === undefined) return endpoint.onRequest(request, body);

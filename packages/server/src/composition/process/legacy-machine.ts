@@ -26,7 +26,7 @@ interface Running {
 
 const removalGraceMs = 500;
 
-/** Starts a machine. Rejects if it can run neither as a member nor as a standby. */
+/** Starts an etcd 0.x machine (a member or a standby). Rejects if it can run as neither. */
 export async function startLegacyMachine(parts: ServerParts): Promise<Running> {
   const machine = new LegacyMachine(parts);
   await machine.start();
@@ -99,8 +99,8 @@ class LegacyMachine implements Running {
   }
 
   /**
-   * Starts a server. A former standby passes the cluster's peer URLs as `known`, and returns to standby mode if the start fails
-   * for any reason.
+   * Starts a server, so that this machine is a cluster member. A former standby passes the cluster's peer URLs as `known`, and
+   * returns to standby mode if the start fails for any reason.
    */
   async #takePart(config: ServerConfig, known?: readonly string[]): Promise<void> {
     const { ports, log } = this.#parts;

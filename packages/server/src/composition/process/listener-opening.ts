@@ -1,4 +1,4 @@
-/** Opens the client listeners once: when the member is ready, or earlier if it is isolated. */
+/** Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. */
 import type { FullMember } from "../../features/index.ts";
 import type { ClientServer } from "../client/client-server.ts";
 
@@ -14,7 +14,10 @@ export class ListenerOpening {
     this.#clients = clients;
   }
 
-  /** Opens the listeners after three leaderless election timeouts, if isolation can begin. Never resolves; rejects if opening fails. */
+  /**
+   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. Never resolves;
+   * rejects if opening fails.
+   */
   openWhenIsolated(): Promise<never> {
     const { leaders, isolation } = this.#cluster;
     return new Promise((_resolve, reject) => {
@@ -34,7 +37,7 @@ export class ListenerOpening {
     await this.#opening;
   }
 
-  /** Prevents any later opening and waits for one in progress, so that the listeners can be closed. */
+  /** Prevents the listeners from being opened later, and waits for an opening in progress, so that they can be closed. */
   async giveUp(): Promise<void> {
     this.#stopWatching();
     await this.#opening?.catch(() => {});

@@ -31,7 +31,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
     settings: Object.entries(settings).map(([name, value]) => ({ name, value: String(value) })),
     certificates: [...certificateExpiries(config.clientTls, ""), ...certificateExpiries(config.peerTls, "peer-")],
     security: securityFacts(config, sources.member.auth.store.isEnabled),
-    // A replica starts its backup when it is promoted.
+    // Report no backup for a replica, because it starts its backup only when it is promoted.
     backup: backupStatusResponse(sources.member.isReadOnly ? undefined : backup),
     backupIntervalMs: Math.round(config.backup?.intervalMs ?? 0),
     problems: [...problemsOf(config, sources)].map((problem) => doctorpb.Problem.create(problem)),
@@ -41,7 +41,10 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
   };
 }
 
-/** Returns the settings that must match across members, or else behaviour depends on the leader or the endpoint. */
+/**
+ * Returns the settings that should be equal on all members. If they differ, behaviour depends on which member is the leader or
+ * serves the request.
+ */
 function settingsOf(config: ServerConfig): Record<string, string | number | boolean> {
   const { autoCompaction: compaction, autopilot, backup } = config;
   const retention = (ms: number) => (Number.isFinite(ms) ? formatGoDuration(ms) : "off");

@@ -13,7 +13,7 @@ export interface Audit {
   /** Starts to record the member's requests. */
   observe(member: FullMember): void;
   readonly search: AuditSearch;
-  /** Returns why the member refuses requests, while it cannot write the log. */
+  /** Returns the reason why the member refuses requests while it cannot write the audit log; otherwise undefined. */
   readonly failure: () => string | undefined;
   close(): Promise<void>;
 }

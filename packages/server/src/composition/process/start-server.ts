@@ -182,7 +182,8 @@ function publish(member: FullMember, { place }: ServerParts): Promise<void> {
 /** Derives the member's options from the configuration, including the version it reports to peers. */
 function memberOptions(config: ServerConfig): JoiningOptions {
   const { compat, reportedVersion } = config;
-  // Report the real version to peers, which would reject a release before 3.0 as too old.
+  // Report the emulated version to peers only for 3.4 and 3.7, and otherwise 3.7, because peers would reject a release before 3.0 as
+  // too old.
   const version = compat === "3.4" || compat === "3.7" ? reportedVersion : reportedVersions["3.7"];
   return {
     ...config,

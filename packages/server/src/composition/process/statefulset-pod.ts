@@ -26,7 +26,7 @@ export interface PodPorts {
 const retryMs = 1_000;
 const watchMs = 10_000;
 const shutdownAttempts = 3;
-/** The number of pod ordinals that are searched for members. */
+/** Maximum number of pod ordinals, starting at 0, whose peer URLs are matched against the member list. */
 const ordinalsMax = 64;
 /** The StatefulSet size that a pod with data assumes if the Kubernetes API is unreachable. */
 const fallbackSize = 3;
@@ -48,8 +48,9 @@ export class StatefulSetPod {
   }
 
   /**
-   * Restores the backup or schedules a quorum recovery if one is due, and resolves with the configuration to start with. `onResized`
-   * is called if the size changes while the volume is still empty, which makes that configuration obsolete.
+   * Restores the backup or schedules a quorum recovery if one is due, and resolves with the configuration to start with.
+   * `onResized` is called if the StatefulSet's size changes while the volume is still empty, which makes that configuration
+   * obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
     await this.#trigger.consume();
@@ -81,7 +82,10 @@ export class StatefulSetPod {
     }
   }
 
-  /** If a scale-down ends this pod, removes all surplus members. Await it before shutdown, because the quorum may need this member. */
+  /**
+   * If this pod is stopping because of a scale-down, removes all members beyond the new size. Await it before shutdown, because
+   * the quorum may need this member.
+   */
   async leaveIfSurplus(): Promise<void> {
     // Check for a recovery request now, because the shutdown may follow it before `RecoveryTrigger.watch` has seen it.
     if (this.#member !== undefined) await this.#trigger.discardIfQuorate(this.#member);

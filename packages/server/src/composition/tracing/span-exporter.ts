@@ -28,7 +28,7 @@ export class SpanExporter {
   #client: GrpcClient | undefined;
   #timer: Timer | undefined;
   #isSending = false;
-  /** Whether the last batch failed, so that an outage is logged once. */
+  /** Whether the last batch failed to export. It is tracked so that an outage is logged only once. */
   #isAway = false;
 
   constructor(options: SpanExporterOptions) {

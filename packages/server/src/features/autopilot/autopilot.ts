@@ -25,7 +25,10 @@ import { answerLeave, leavePath } from "./leave.ts";
 import { defaultPriority, defaultSettings, isSameSettings } from "./settings.ts";
 import { autopilotExtension } from "./stored-settings.ts";
 
-/** The delay before the next round: while an action may become due, when `isIdle` holds, and after a failed action. */
+/**
+ * The delay before the next round: `active` while an action may become due, `idle` when `isIdle` is true, and `failed` after a
+ * failed action.
+ */
 const pausesMs = { active: 1_000, idle: 5_000, failed: 3_000 };
 /** Time after which a request to leave expires unless it is repeated, so that a member never leaves after the requester gave up. */
 const leaveRequestMs = 5_000;
@@ -151,7 +154,7 @@ export class Autopilot implements Service {
     if (this.#survey !== survey || lifetime.isOver || membership.member(memberId) === undefined) return pausesMs.idle;
     const health = this.#healthOf(survey);
     this.#lastHealth = health;
-    // A transfer started by an operator or a shutdown takes precedence.
+    // Take no action during a leadership transfer that an operator or a shutdown has started.
     const action = isCurrent && this.#member.raftStatus().transferee === 0n ? decide(health) : undefined;
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
     assert(this.#pause === undefined, "no other round is scheduled during an action");

@@ -80,7 +80,7 @@ test("a dead member is removed after --dead-member-timeout, but only if --min-vo
   assert.equal(decided([{}, {}, {}, { healthyMs: undefined }], { settings }), "nothing");
 });
 
-test("autopilot flags are stored as settings only when all responding voters agree, and outdated settings remove no member", () => {
+test("autopilot flags are stored as settings only if all responding voters agree, and no member is removed under settings that await replacement", () => {
   const asking = { flags: removing };
   assert.equal(decided([asking, asking, {}, dead]), "nothing");
   assert.equal(decided([asking, asking, asking, dead, { isLearner: true }]), "store-settings");

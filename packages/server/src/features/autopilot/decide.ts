@@ -45,19 +45,25 @@ export interface ClusterHealth {
   readonly expectedVoters?: number | undefined;
   /** Whether every member supports the log entry that stores the autopilot settings. */
   readonly canStoreSettings: boolean;
-  /** Whether an operator chose this leader within `periods.moveLeaderMs`. */
+  /** Whether an operator chose this leader with `move-leader` within the last `periods.moveLeaderMs`. */
   readonly isLeaderPinned: boolean;
 }
 
-/** One change of the cluster, with the reason for the log and the audit log. */
+/** An automatic change to the cluster. `reason` is written to the server log and the audit log. */
 export type Action =
   | { readonly type: "remove"; readonly id: bigint; readonly cause: RemovalCause; readonly reason: string }
   | { readonly type: "promote" | "transfer-leadership"; readonly id: bigint; readonly reason: string }
   | { readonly type: "store-settings"; readonly settings: AutopilotSettings; readonly reason: string };
 
-/** The thresholds at which leadership is transferred away from a slow disk. */
+/**
+ * The thresholds of a slow disk: its fsync latency must be at least `factor` times another member's, and at least `fsyncMsMin`.
+ * Leadership is then transferred away from it.
+ */
 const muchSlower = { factor: 4, fsyncMsMin: 20 };
-/** The thresholds at which a member's disk is too slow for it to get leadership by priority. The gap to `muchSlower` prevents flapping. */
+/**
+ * The thresholds (see `isMuchSlower`) at which a member's disk is too slow for it to get leadership by priority. They are lower
+ * than `muchSlower`, to prevent flapping.
+ */
 const stillSlower = { factor: 2, fsyncMsMin: 10 };
 /** Number of failed transfers to a member before its required stable period starts to double. It allows for a few manual restarts. */
 const failedTransfersFree = 2;
@@ -93,12 +99,16 @@ function choose(cluster: ClusterHealth): Action | undefined {
   const agreed = pendingSettings(cluster);
   if (agreed !== undefined && cluster.canStoreSettings)
     return { type: "store-settings", settings: agreed, reason: "all responding voters have these flags" };
-  // Stored settings that no longer match any member's flags must not cause an action.
+  // If the voters agree on new settings that cannot be stored, use the defaults: stored settings that match no member's flags must not
+  // cause an action.
   const current = agreed === undefined ? cluster : { ...cluster, settings: defaultSettings };
   return promote(current) ?? removeSurplus(current) ?? removeDead(current) ?? moveLeadership(current);
 }
 
-/** Returns the settings in the flags of all voters that report any, if they agree and are not stored yet. */
+/**
+ * Returns the settings from the voters' flags if all voters that report flags agree, and the cluster has not stored those settings
+ * yet. Otherwise returns undefined.
+ */
 export function pendingSettings(cluster: ClusterHealth): AutopilotSettings | undefined {
   const [first, ...others] = votersOf(cluster).flatMap(({ flags }) => flags ?? []);
   if (first === undefined || isSameSettings(first, cluster.settings)) return undefined;
@@ -118,7 +128,10 @@ export function isStable(member: MemberHealth): boolean {
   return isHealthyFor(member, stablePeriodMs(member));
 }
 
-/** Returns the next action for members asked to leave. Unhealthy ones go first, which makes the others' removal safe; the leader last. */
+/**
+ * Returns the next action for the members that were asked to leave. Unhealthy members are removed first, which makes the removal
+ * of the others safe. The leader leaves last.
+ */
 function leave(cluster: ClusterHealth): Action | undefined {
   const voters = votersOf(cluster);
   const leaving = cluster.members.filter(({ isLeaving, id }) => isLeaving && id !== cluster.leaderId);
@@ -132,9 +145,9 @@ function leave(cluster: ClusterHealth): Action | undefined {
 }
 
 /**
- * Returns the action that promotes a ready learner, if any. At the target size, it first removes an unreachable voter, because dead
- * voters would otherwise accumulate until they are half of all voters.
- * The caller has checked for a healthy majority, which both steps keep.
+ * Returns the action that promotes a ready learner, if there is one. If the cluster already has its target number of voters, an
+ * unreachable voter is removed first, because dead voters would otherwise accumulate until they are half of all voters. The caller
+ * has checked that a majority is healthy, and both steps preserve that.
  */
 function promote(cluster: ClusterHealth): Action | undefined {
   const learner = cluster.members.find(
@@ -167,7 +180,10 @@ function removeSurplus(cluster: ClusterHealth): Action | undefined {
   return absent && swapOut(absent, `--target-voters is ${targetVoters}`);
 }
 
-/** Returns the action that removes an unreachable voter, or undefined before `periods.swapMs`, because it may only be restarting. */
+/**
+ * Returns the action that removes an unreachable voter. Returns undefined until the voter has been unreachable for
+ * `periods.swapMs`, because it may only be restarting.
+ */
 function swapOut({ id, unreachableMs }: MemberHealth, why: string): Action | undefined {
   if (unreachableMs < periods.swapMs) return undefined;
 

@@ -1,10 +1,10 @@
-/** The section of the peer report from which the leader decides on automatic actions. */
+/** The health section of a member's report to its peers. The leader decides on automatic actions from it. */
 
 import { type AutopilotSettings, jsonSection, type Member, type ReportSection } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { isAmount, settingsOf } from "./settings.ts";
 
-/** The section that holds a `HealthReport`. */
+/** The section of a member's report to its peers that holds a `HealthReport`. */
 export const healthSection: ReportSection<HealthReport> = {
   name: "health",
   olderPath: "/raft/health",

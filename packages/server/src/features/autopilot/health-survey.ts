@@ -1,6 +1,6 @@
 /**
- * Collects the members' health for one term of this leader, and measures for how long each has been in its state. A new term starts
- * from zero, so a change of leader can only delay an action.
+ * Collects the members' health during one term of this leader, and measures for how long each member has been in its current
+ * state. A new term starts these durations from zero, so a change of leader can only delay an action.
  *
  * A member that cannot report (Go etcd, an earlier release) is judged by its connection and its Raft progress alone.
  */
@@ -54,8 +54,8 @@ export class HealthSurvey {
   }
 
   /**
-   * Requests all reports, and waits for those of the members that responded last time. Resolves with false if one of them timed out:
-   * the other reports are then too old to act on.
+   * Requests the health reports of all members, and waits for the reports of those that responded last time. Resolves with false
+   * if one of the awaited reports timed out, because the others are then too old to act on.
    */
   async collect(): Promise<boolean> {
     const { membership, memberId, ports } = this.#member;
@@ -77,7 +77,7 @@ export class HealthSurvey {
     return isInTime;
   }
 
-  /** Ends the round, and returns the health of every current member. `own` is this member's report. */
+  /** Ends a round of the survey, and returns the health of every current member. `own` is this member's report. */
   observe(own: HealthReport): ObservedHealth[] {
     const { membership, memberId, ports } = this.#member;
     const elapsedMs = Math.min(ports.clock.nowMs() - this.#observedMs, roundMsMax);
@@ -92,7 +92,7 @@ export class HealthSurvey {
     });
   }
 
-  /** Restarts a member's stable period, after it failed to take over leadership. */
+  /** Resets the time for which a member counts as having been healthy. Called after the member failed to take over leadership. */
   distrust(id: bigint): void {
     const tracked = this.#trackedOf(id);
     tracked.health &&= { ...tracked.health, healthyMs: undefined };

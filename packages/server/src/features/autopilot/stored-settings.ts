@@ -6,10 +6,13 @@ import { replicatedSetting } from "../../state/apply/index.ts";
 import { fieldsOf } from "../joining/index.ts";
 import { settingsOf } from "./settings.ts";
 
-/** The kind of entry that stores the settings. A member that advertises it also serves health reports. */
+/** The kind of extension log entry that stores the autopilot settings. A member that advertises this kind also serves health reports. */
 export const autopilotKind = "autopilot";
 
-/** The extension that holds the settings, as JSON. They stay with the cluster: no snapshot file or replica gets them. */
+/**
+ * The replicated extension that holds the autopilot settings as JSON. They belong to this cluster only: they are not copied into
+ * snapshot files or replicas.
+ */
 export const autopilotExtension = replicatedSetting<AutopilotSettings>({
   kind: autopilotKind,
   scope: "cluster",

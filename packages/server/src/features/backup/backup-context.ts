@@ -26,7 +26,7 @@ export interface BackupContext {
   readonly options: BackupOptions;
   readonly recent: RecentEntries;
   readonly counters: BackupCounters;
-  /** Returns whether the cluster is a replica that was promoted at this point. */
+  /** Returns whether this cluster is a former replica that was promoted at the point that `parent` names. */
   isPromotedFrom(parent: TimelineParent): boolean;
 }
 

@@ -1,11 +1,14 @@
-/** Measures how long changes have waited to become restorable, by the monotonic clock, which no clock step changes. */
+/**
+ * Measures how long changes have waited to become restorable. It uses the monotonic clock, so that steps of the wall clock have no
+ * effect.
+ */
 import type { Clock } from "../../ports/index.ts";
 
 const resolutionMs = 50;
 /** The maximum length of `#marks`. Once it is reached, later changes get the time of the last mark, which overstates the lag. */
 const marksMax = 4_096;
 
-/** The times at which the entries that are not yet restorable were applied. */
+/** Tracks when the entries that are not yet restorable were applied, to compute the backup's lag. */
 export class BackupLag {
   readonly #clock: Clock;
   /** Apply times, oldest first. Each mark gives the time for the entries from its index up to the next mark. */

@@ -51,7 +51,7 @@ interface Uploading {
   readonly name: "uploading";
   readonly target: Target;
   readonly uploader: Uploader;
-  /** The leader under which this member took over. */
+  /** The ID of the leader at the time when this member took over the upload. */
   readonly leaderId: bigint;
 }
 
@@ -65,7 +65,10 @@ const transitions: Record<State["name"], readonly State["name"][]> = {
 
 /** How often a member on standby lists the segments of a busy cluster, in backup intervals. */
 const standbyListIntervals = 15;
-/** The number of intervals that a member without the timeline's key waits, before it starts a timeline with its own key. */
+/**
+ * The number of upload intervals that a member without the timeline's encryption key waits before it starts a new timeline with
+ * its own key.
+ */
 const keyChangeIntervals = 45;
 
 /** The problem that the backup status reports until the first round has read the keys. */
@@ -187,7 +190,7 @@ export class BackupMachine {
   }
 
   async #checkMount(): Promise<void> {
-    // A remounted folder may be empty or older, so earlier listings are invalid.
+    // If the folder was remounted, choose the timeline again: the folder may be empty or older, so earlier listings are invalid.
     const hasReturned = (await this.#mount.check()) === "returned";
     if (hasReturned && this.#state.name !== "choosing") this.#choose(undefined);
   }
@@ -197,7 +200,8 @@ export class BackupMachine {
     try {
       this.#keys = { ids: (await store.reloadKeys?.()) ?? [] };
     } catch (error) {
-      // The store keeps using its previous keys, but before the first successful round their IDs are unknown.
+      // The store keeps using its previous keys, so continue with their IDs. Before the first successful round the IDs are unknown, so
+      // fail.
       if (this.#keys.ids.length === 0) throw error;
       this.#keys = { ids: this.#keys.ids, error: (error as Error).message };
     }
@@ -213,7 +217,7 @@ export class BackupMachine {
     );
   }
 
-  /** Follows the timeline record, and proposes one if there is none that this cluster may use. */
+  /** Adopts the timeline in the replicated timeline record. If the record has none that this cluster may use, proposes a new one. */
   async #findTimeline({ branch, sinceMs }: Choosing, isLast: boolean): Promise<void> {
     const { member } = this.#context;
     const { state, clusterId, ports } = member;
@@ -244,7 +248,7 @@ export class BackupMachine {
     if (isUsable(record)) this.#enterStandby(this.#targetOf(record));
   }
 
-  /** Decides on a new timeline in place of the recorded one. `shared` is the last point that the two have in common. */
+  /** Chooses a new timeline to replace the recorded one, and returns its record. `shared` is the last point that the two have in common. */
   #leave(why: TimelineReason | undefined, shared?: Omit<TimelineParent, "timeline">): TimelineRecord {
     const { member, isPromotedFrom } = this.#context;
     const { state, clusterId, ports } = member;
@@ -259,7 +263,10 @@ export class BackupMachine {
     return to;
   }
 
-  /** Leaves the timeline if a quorum recovery ended before it recorded a new one, because removed members may still write to it. */
+  /**
+   * Leaves the timeline if a quorum recovery was interrupted before it recorded a new timeline, because the removed members may
+   * still write to the old one.
+   */
   #leaveEarlierGeneration(): void {
     const { membership, store, v2 } = this.#context.member.state;
     const generation = membership.generations.at(-1);
@@ -330,7 +337,7 @@ export class BackupMachine {
     else if (obstacle !== undefined) this.#enterStandby(target);
   }
 
-  /** Keeps track of the archive, and takes over if no other member uploads. */
+  /** Runs one round as a standby: tracks the archive's progress, and takes over the upload if no other member is uploading. */
   async #standBy(state: Standby, isLast: boolean): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -387,7 +394,8 @@ export class BackupMachine {
     const waiting = recent.stampOf((progress.archivedIndex ?? 0) + 1);
     if (isLast) return waiting !== undefined && progress.archivedIndex !== undefined;
 
-    // A member that lacks pending entries would leave a gap in the archive, so every member that has them goes first.
+    // A member that lacks pending entries would leave a gap in the archive, so it waits longer, to let any member that has them take
+    // over first.
     const hasPeers = state.membership.voters.length !== 1;
     const wouldLeaveGap = progress.archivedIndex !== undefined && recent.hasSkippedAfter(progress.archivedIndex);
     if (hasPeers && wouldLeaveGap) return stalledMs >= 4 * this.#takeOverMs;

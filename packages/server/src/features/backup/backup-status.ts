@@ -22,7 +22,10 @@ export interface BackupStatus {
   readonly keyId: string | undefined;
 }
 
-/** Returns a status as the API reports it; undefined stands for a member without continuous backup. */
+/**
+ * Converts a backup status to the API's response. For undefined, which means that the member has no continuous backup, the
+ * response is empty.
+ */
 export function backupStatusResponse(status: BackupStatus | undefined): backuppb.BackupStatusResponse {
   if (status === undefined) return backuppb.BackupStatusResponse.create({});
   return { ...status, uploading: status.isUploading, lagMs: Math.round(status.lagMs), error: status.error ?? "" };

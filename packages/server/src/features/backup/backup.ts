@@ -55,7 +55,8 @@ export class Backup implements Service {
     this.#recent.add(entries, { index, timeMs, revision, isLate: phase.name === "catchingUp" });
     if (!this.#member.isReadOnly) this.#machine.lag.applied(entries[0]!.index, index);
 
-    // Entries that the buffer drops have to be read from the log, which costs far more than an early upload.
+    // Start an upload early if the buffer is half full. Entries that the buffer drops have to be read from the log, which costs far
+    // more.
     const isUploading = this.#machine.isUploading && this.#failures.error === undefined;
     if (!this.#recent.isHalfFull || !isUploading || phase.name !== "waiting") return;
 

@@ -1,6 +1,6 @@
 /**
- * Checks in the background that the newest checkpoint and the segments after it can be read. Listings find deleted objects, and
- * downloads, one object after the other, find altered ones. Both are throttled, so their cost does not grow with the archive.
+ * Checks in the background that the newest checkpoint and the segments after it can be read. Listings detect deleted objects, and
+ * downloading the objects one at a time detects altered ones. Both are throttled, so their cost does not grow with the archive.
  */
 
 import { ObjectStoreError } from "../../ports/index.ts";
@@ -30,13 +30,16 @@ export class ChainCheck {
     this.#progress = progress;
   }
 
-  /** Why the newest point cannot be restored until there is a new checkpoint. */
+  /** The reason why the newest point cannot be restored until there is a new checkpoint; undefined if no damage was found. */
   get problem(): string | undefined {
     const base = this.#base;
     return base?.checkpoint.name === this.#progress.checkpoints.at(-1)?.name ? base?.damage : undefined;
   }
 
-  /** Does the checks that are due. Returns an obstacle if the timeline holds objects that this member's keys cannot read. */
+  /**
+   * Runs the checks of the backup that are due. Returns an `Obstacle` if the timeline has objects that this member's keys cannot
+   * decrypt.
+   */
   async step(): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -74,7 +77,10 @@ export class ChainCheck {
     return undefined;
   }
 
-  /** Checks the newest checkpoint and returns its number of parts. Also reads the oldest manifest, to detect a removed old key. */
+  /**
+   * Checks that the newest checkpoint is complete, and returns its number of parts. Also reads the oldest manifest, to detect that
+   * an old encryption key which is still needed has been removed.
+   */
   async #checkManifests(checkpoint: CheckpointInfo): Promise<number> {
     const { timeline, checkpoints } = this.#progress;
     await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {

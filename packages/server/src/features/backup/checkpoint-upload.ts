@@ -16,7 +16,10 @@ import {
 import type { ArchiveProgress } from "./archive-progress.ts";
 
 const growthCheckMs = 200;
-/** The number of bytes by which the store may grow during an upload. A store that is larger than this may double in size. */
+/**
+ * The minimum number of bytes by which the store is allowed to grow during an upload. A store that is larger than this may double
+ * in size.
+ */
 const growthBytesMin = 256 * 1024 * 1024;
 
 /** One checkpoint upload, of the store as it is when `open` resolves. */

@@ -10,7 +10,7 @@ import { formatId } from "../../state/membership/index.ts";
 import { namespaces } from "../../state/v2/index.ts";
 import { type BackupContext, proposeRecord } from "./backup-context.ts";
 
-/** The path of the record in the v2 tree. Its value is a JSON array of `<URL>/<cluster ID>`, newest last. */
+/** The path in the v2 tree at which the backup folders are recorded. Its value is a JSON array of `<URL>/<cluster ID>`, newest last. */
 export const backupFoldersPath: string = `${namespaces.members}/backup-folders`;
 
 /** The maximum number of URLs in the record. There can be several, because members may mount one share at different paths. */
@@ -19,7 +19,7 @@ const foldersMax = 32;
 /** Checks, on one member, that the cluster's folder has not disappeared from the backup destination. */
 export class MountGuard {
   readonly #context: BackupContext;
-  /** The path of the cluster's folder, once that is known to have existed. */
+  /** The path of the cluster's folder in the archive; undefined until the folder is known to have existed. */
   #pinnedPath: string | undefined;
   #isProposing = false;
   #isMissing = false;
@@ -33,7 +33,7 @@ export class MountGuard {
     return this.#context.options.store.pinFolder !== undefined && this.#pinnedPath === undefined;
   }
 
-  /** Rejects with an `ObjectStoreError` if the cluster's folder has disappeared. Resolves with `returned` when the folder is back. */
+  /** Rejects with an `ObjectStoreError` if the cluster's folder has disappeared. Resolves with "returned" if it was missing and is back. */
   async check(): Promise<"returned" | "unchanged"> {
     const { member, options } = this.#context;
     const { store } = options;
@@ -41,7 +41,7 @@ export class MountGuard {
 
     const name = formatId(member.clusterId);
     const url = `${store.url}/${name}`;
-    // Read first: another member may create and record the folder during the listing.
+    // Read the recorded folders before listing the store, because another member may create and record the folder during the listing.
     const isRecorded = this.#recorded().includes(url);
     const exists = (await store.folders("")).includes(name);
 

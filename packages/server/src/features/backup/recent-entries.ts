@@ -116,7 +116,7 @@ export class RecentEntries {
     return this.#stamps[this.#stampPosition(index)];
   }
 
-  /** Returns the timestamps of a range of applied entries. The last one has the index `lastIndex`. */
+  /** Returns the timestamps of a range of applied entries. The last timestamp has the index `lastIndex`. */
   stampsOf(firstIndex: number, lastIndex: number): Stamp[] {
     const stamps = this.#stamps.slice(this.#stampPosition(firstIndex), this.#stampPosition(lastIndex) + 1);
     if (firstIndex < this.#stampedFrom) stamps[0] = { ...stamps[0]!, isLate: true };
@@ -142,7 +142,7 @@ export class RecentEntries {
     if (last !== undefined && last.usedBytes + entryBytes <= last.bytes.length) return last;
 
     const blockBytes = Math.floor(this.#limits.bytesMax / blocksMax);
-    // A block for several large entries would often stay half empty.
+    // Give a large entry a block of exactly its size, because a block for several large entries would often stay half empty.
     const bytes = new Uint8Array(entryBytes > blockBytes / 4 ? entryBytes : blockBytes);
     const block = { bytes, view: new DataView(bytes.buffer), firstIndex: index, usedBytes: 0 };
     this.#blocks.push(block);

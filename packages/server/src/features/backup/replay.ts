@@ -28,8 +28,8 @@ export interface ReplayParts {
   readonly backend: Backend;
   readonly timeline: Timeline;
   /**
-   * The number of old revisions above which history may be dropped, to bound memory use. If it is set, the caller must
-   * bump the revision and mark it compacted. Default: the history is kept.
+   * Maximum number of old revisions to keep. Beyond it, history may be dropped to bound memory use. If this option is set, the
+   * caller must bump the revision and mark it compacted. Default: all history is kept.
    */
   readonly historyMax?: number | undefined;
   onProgress(progress: ReplayProgress): void;
@@ -54,7 +54,10 @@ interface LoadedCheckpoint {
 
 /** The requests that can increase the revision. */
 const revisionFields: ReadonlySet<string | undefined> = new Set(["put", "deleteRange", "txn", "leaseRevoke"]);
-/** The staged size that triggers a commit. With small commits and no record cache, most objects die in V8's young generation. */
+/**
+ * The number of staged bytes that triggers a backend commit. With small commits and no record cache, most objects die in V8's
+ * young generation.
+ */
 const commitBytes = 8 * 1024 * 1024;
 const storeOptions = { cacheBytesMax: 0, defersCompaction: true };
 /** Member options for an offline replay. They do not affect the stored state. */
@@ -66,7 +69,7 @@ const offlineOptions = {
   version: "3.7.0",
 };
 
-/** The state at one point of a timeline, which can be moved forward. */
+/** A member state that was restored to one point of a timeline, and can be advanced by replaying further entries. */
 export class Replay {
   readonly state: MemberState;
   readonly #parts: ReplayParts;
@@ -116,14 +119,15 @@ export class Replay {
     this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
   }
 
-  /** The last entry that the state includes. */
+  /** The position of the last entry that has been replayed into the state. */
   get point(): ArchivePoint {
     return this.#point;
   }
 
   /**
-   * Applies whole entries up to a limit or the last segment, and returns whether it reached a limit. `endIndex` is the expected end,
-   * for the progress. If it rejects because the archive is corrupt, `point` is the last entry before the corruption.
+   * Applies whole entries up to one of `limits` or the end of the last segment, and returns whether a limit was reached.
+   * `endIndex` is the expected last index, used to report progress. If the call rejects because the archive is corrupt, `point` is
+   * the last entry before the corruption.
    */
   async advance(limits: ReplayLimits, endIndex: number): Promise<boolean> {
     const { ports, backend, timeline, onProgress } = this.#parts;
@@ -147,7 +151,7 @@ export class Replay {
     return false;
   }
 
-  /** Makes the state durable in the store. */
+  /** Commits the replayed state to the store, and waits until it is durable. */
   async commit(): Promise<void> {
     await this.#startCommit();
     await this.#committing;
@@ -160,8 +164,9 @@ export class Replay {
   }
 
   /**
-   * Runs the archived compactions once the store has grown by a tenth, so that the store and its index stay about as large
-   * as they were in the cluster. Each compaction visits all keys, so carrying out every one would take longer than the replay.
+   * Runs the replayed compactions, which are deferred, once the store has grown by a tenth. That keeps the store and its index
+   * about as large as they were in the cluster. Each compaction visits all keys, so running every one would take longer than the
+   * replay itself.
    */
   async #compactIfGrown(): Promise<void> {
     const { backend, store } = this.state;
@@ -218,7 +223,10 @@ export class Replay {
     return false;
   }
 
-  /** Returns whether an entry may increase the revision. Warns if the archive lacks its revision: the replay may then stop early. */
+  /**
+   * Returns whether an entry may increase the revision. Warns if the archive did not record the revision after that entry, because
+   * the replay may then stop early.
+   */
   #mayEndRevision(entry: Entry, { isLate }: Stamp): boolean {
     const field = fieldOf(entry);
     if (!revisionFields.has(field)) return false;

@@ -27,8 +27,9 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 const attemptsMax = 10;
 
 /**
- * Loads the newest intact checkpoint before the target and replays up to it; the caller closes the result. Never stops short of the
- * target silently: it warns, or the `ArchiveError` names the object at fault and the newest point before it.
+ * Loads the newest intact checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
+ * the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the newest
+ * restorable point before that object.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -135,7 +136,7 @@ export function detachFromCluster({ state: { backend, v2, extensions }, point }:
     for (const { key } of backend.slice(buckets.meta, range)) backend.delete(buckets.meta, key);
   }
 
-  // Keep the members' directory, because its presence shows that the tree records members.
+  // Delete the members but keep the `members` dir of the v2 tree, because its presence shows that the tree records members.
   const members = v2.peek(`${namespaces.members}/members`)?.nodes?.map(({ key }) => key) ?? [];
   for (const path of [...members, `${namespaces.members}/removed_members`, indexMarkerPath, backupFoldersPath]) {
     if (v2.peek(path) !== undefined)

@@ -11,14 +11,17 @@ export const timelineRecordPath: string = `${namespaces.members}/backup`;
 
 /** The timeline that the cluster writes to, and where it came from. */
 export interface TimelineRecord {
-  /** `<cluster ID>/<timeline ID>`; undefined until a member with a backup URL has chosen one. */
+  /** The timeline, as `<cluster ID>/<timeline ID>`. Undefined until a member with a backup URL has chosen a timeline. */
   readonly timeline?: string | undefined;
   readonly parent?: TimelineParent | undefined;
   /** Why the timeline was started. Undefined if a release before 1.0 chose the timeline. */
   readonly reason?: TimelineReason | undefined;
-  /** The log index of the last quorum recovery before this timeline began. Undefined if there was none, and up to release 1.1. */
+  /**
+   * The log index of the last quorum recovery before this timeline began. Undefined if there was none, or if release 1.1 or
+   * earlier wrote the record.
+   */
   readonly generationIndex?: number | undefined;
-  /** Whether a member with a key has chosen or written the timeline. If so, members without a key upload nothing. */
+  /** Whether a member with an encryption key has chosen or written the timeline. If so, members without a key upload nothing. */
   readonly isEncrypted?: boolean | undefined;
 }
 

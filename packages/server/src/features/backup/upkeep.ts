@@ -1,4 +1,7 @@
-/** The uploading member's slow tasks, full snapshots and retention. They run in the background, so segments never wait for them. */
+/**
+ * The slow tasks of the uploading member: full snapshots and retention. They run in the background, so segment uploads never wait
+ * for them.
+ */
 
 import { encodePairs } from "../../member/index.ts";
 import type { BackendPair } from "../../ports/index.ts";
@@ -109,13 +112,13 @@ export class Upkeep {
     await writeCheckpoint(store, { name, content: encodePairs(noPairs()), parent: undefined, settings });
   }
 
-  /** Starts no more tasks. Resolves when a checkpoint in progress has finished. */
+  /** Prevents further tasks from starting. Resolves when any checkpoint upload in progress has finished. */
   async finish(): Promise<void> {
     this.#isStopped = true;
     await this.#upload?.done;
   }
 
-  /** Starts no more tasks, and aborts a checkpoint upload in progress. */
+  /** Prevents further tasks from starting, and aborts any checkpoint upload in progress. */
   abort(): void {
     this.#isStopped = true;
     this.#upload?.task.abort(new Error("the member no longer uploads"));

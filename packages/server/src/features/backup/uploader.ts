@@ -32,12 +32,15 @@ export interface Target {
   readonly heartbeats: HeartbeatWatcher;
   /** Returns whether the timeline record still names this timeline. */
   isCurrent(): boolean;
-  /** The last uploader incarnation known to have this cluster's history. `ownPoint` is the newest restorable point seen while it wrote. */
+  /**
+   * The latest incarnation of the uploader that is known to have this cluster's history. `ownPoint` is the newest restorable point
+   * that was seen while that incarnation was uploading.
+   */
   ownIncarnation: string | undefined;
   ownPoint: ArchivePoint | undefined;
 }
 
-/** The result of comparing a timeline with the others, and the pause in intervals until the next comparison. */
+/** The result of comparing a timeline with the others, and the number of upload intervals to wait until the next comparison. */
 interface Comparison {
   readonly problem: string | undefined;
   /** The timelines in the heartbeat's `outlived` list that are no longer in the archive. */
@@ -52,9 +55,12 @@ export const missingKeyProblem =
 
 /** Backup intervals between routine comparisons of the timelines, while this timeline is the default one. */
 const lineageIntervals = 1_800;
-/** Backup intervals between comparisons of the timelines, while another timeline is the default one. */
+/** The maximum number of backup intervals between comparisons of the timelines, while this timeline is not the default one. */
 const doubtIntervals = 120;
-/** The maximum length of a heartbeat's `outlived` list. Further side branches become undecided, until they are pruned. */
+/**
+ * The maximum length of a heartbeat's `outlived` list. Timelines beyond it are not recorded as side branches, so their standing is
+ * undecided until they are pruned.
+ */
 const outlivedMax = 1_000;
 
 /** Thrown to end a round in which another member's heartbeat appeared. The next round checks that member's history. */
@@ -86,7 +92,7 @@ export class Uploader {
     this.#chain = new ChainCheck(context, target.progress);
   }
 
-  /** Why a default restore would not give this timeline's newest state; undefined if it would. */
+  /** The reason why a default restore would not produce this timeline's newest state; undefined if it would. */
   get problem(): string | undefined {
     return this.#restoreProblem ?? this.#upkeep.error;
   }
@@ -100,8 +106,8 @@ export class Uploader {
   }
 
   /**
-   * Takes the timeline over with a heartbeat, unless there is an obstacle. With `emptyAtMs`, a new cluster's timeline starts with a
-   * checkpoint of the empty store.
+   * Becomes the timeline's uploader by writing a heartbeat, or returns the `Obstacle` that prevents it. If `emptyAtMs` is given, a
+   * new cluster's timeline starts with a checkpoint of the empty store at that time.
    */
   async begin(emptyAtMs: number | undefined): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
@@ -141,20 +147,24 @@ export class Uploader {
     return undefined;
   }
 
-  /** Reads the heartbeats that others have written. Returns false if an incarnation that was not checked has taken over. */
+  /**
+   * Reads the heartbeats that others have written. Returns false if the newest one comes from an uploader other than
+   * `ownIncarnation`, whose history has not been checked.
+   */
   async keepsTimeline(): Promise<boolean> {
     const { heartbeats, ownIncarnation } = this.#target;
     if ((await heartbeats.poll()).length > 0) this.#lineage = { ...this.#lineage, pause: 1, dueMs: 0 };
     return heartbeats.newest?.incarnation === ownIncarnation;
   }
 
-  /** Uploads what is new, and does the periodic work that is due. Returns an obstacle if the cluster must leave the timeline. */
+  /** Uploads the new entries, and does the periodic work that is due. Returns an `Obstacle` if the cluster must leave the timeline. */
   async step({ isLast }: { readonly isLast: boolean }): Promise<Obstacle | undefined> {
     const { member, options } = this.#context;
     const { ports, state } = member;
 
     const { progress, heartbeats, writer } = this.#target;
-    // Check again if a listing has found that objects were deleted, or added by a release that writes no heartbeats.
+    // Check the timeline's continuity again if its end has changed: a listing found that objects were deleted, or added by a release
+    // that writes no heartbeats.
     const continuity = writer.isAtTail ? "continues" : await writer.check();
     if (typeof continuity === "object") return continuity;
 
@@ -187,7 +197,7 @@ export class Uploader {
     this.#upkeep.retryNow();
   }
 
-  /** Starts no more snapshots. Resolves when one in progress has finished. */
+  /** Prevents further snapshot uploads from starting. Resolves when any upload in progress has finished. */
   finish(): Promise<void> {
     return this.#upkeep.finish();
   }
@@ -228,7 +238,10 @@ export class Uploader {
     return { index: state.store.appliedIndex, timeMs: Math.floor(ports.clock.wallMs()) };
   }
 
-  /** Writes a heartbeat after a quorum check: a partitioned member must not report the timeline as complete, or as outliving another. */
+  /**
+   * Writes a heartbeat that reports the timeline as complete. A linearizable read comes first, because a partitioned member must
+   * not report the timeline as complete, or as outliving another timeline.
+   */
   async #proveComplete(): Promise<void> {
     const { member } = this.#context;
     const { ports } = member;
@@ -263,7 +276,8 @@ export class Uploader {
       ports.log.warn("the backup is not the archive's default", { problem });
     const deleted = own.heartbeat.header.outlived.filter((path) => !all.some(({ timeline }) => timeline.path === path));
 
-    // Other clusters respond to the notice of a new timeline within a few intervals, so the pause grows only gradually.
+    // Double the pause between checks, up to a limit. It grows only gradually because other clusters respond to the notice of a new
+    // timeline within a few intervals.
     const pause =
       all.length === 1
         ? lineageIntervals
@@ -273,11 +287,15 @@ export class Uploader {
     if (standingOf(own, all) !== "undecided") return;
 
     const rivals = currentTimelines(all).filter((one) => one !== own);
-    // If a superseded cluster resumes writing, its successor is no longer the default. Alert the successor, which would not notice.
+    // If a superseded cluster resumes writing, its successor's timeline is no longer the default for restores. The successor would not
+    // notice this by itself, so alert it.
     await alertTimelines(rivals.filter(({ heartbeat }) => heartbeat?.problem === "" && heartbeat.notice === undefined));
   }
 
-  /** Repeats the notices that got no response: a notice is lost if a heartbeat with the same number is written at the same moment. */
+  /**
+   * Sends a `notice` heartbeat again to the timelines that have not reacted to it. A notice is lost if another heartbeat with the
+   * same number is written at the same moment.
+   */
   async #repeatNotices(all: readonly TimelineOverview[]): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;
@@ -293,7 +311,10 @@ export class Uploader {
     this.#notified = undefined;
   }
 
-  /** Writes a heartbeat, unless the timeline is no longer this member's. It keeps the header of a notice that has just arrived. */
+  /**
+   * Writes a heartbeat, unless this member is no longer the timeline's uploader. If a `notice` heartbeat has just arrived, its
+   * header is kept.
+   */
   async #beat(changes: Partial<Heartbeat>, headerChanges: Partial<TimelineHeader> = {}): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;

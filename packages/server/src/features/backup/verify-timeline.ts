@@ -55,11 +55,11 @@ interface Checked {
   /** Describes the restore points lost in a gap that ends at the next checkpoint. */
   gap: string | undefined;
   isCompared: boolean;
-  /** Undefined if the checkpoint cannot be loaded. */
+  /** The point that the replay from this checkpoint reached; undefined if the checkpoint cannot be loaded. */
   reached: Reached | undefined;
 }
 
-/** Maximum number of times that the checkpoints are listed. They are listed again if retention has deleted all of them meanwhile. */
+/** Maximum number of times that the checkpoints are listed. The listing is repeated if retention has meanwhile deleted all listed ones. */
 const listingsMax = 10;
 
 /**

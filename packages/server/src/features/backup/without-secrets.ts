@@ -13,7 +13,10 @@ import { type Entry, EntryType } from "@etcd-ts/raft";
 import type { Passwords } from "../../ports/index.ts";
 import { readLogRequest } from "../../state/apply/index.ts";
 
-/** The protobuf tags of `put` and `lease_checkpoint`. An entry that starts with a tag in this range has no secrets and is not decoded. */
+/**
+ * The protobuf tags of `put` and `lease_checkpoint`. An entry whose first tag is between these two, inclusive, has no secrets and
+ * is not decoded.
+ */
 const putTag = 0x22;
 const leaseCheckpointTag = 0x5a;
 
@@ -30,7 +33,7 @@ export async function withoutSecrets(entries: readonly Entry[], hash: Passwords[
       const cleaned = clean(data, hash);
       if (cleaned !== undefined) result[at] = { ...entry, data: await cleaned };
     } catch (error) {
-      // The state machine has rejected this request for the same reason.
+      // Leave an undecodable entry unchanged. The state machine could not decode it either, and rejected it.
       if (!(error instanceof DecodeError)) throw error;
     }
   }

@@ -14,7 +14,7 @@ export interface ClientEndpoint {
   readonly weight: number;
 }
 
-/** One in this many connections goes to endpoints of weight 0, if others have a weight. */
+/** If some endpoints have a weight, one connection in this many goes to an endpoint of weight 0. */
 const unweightedShare = 100;
 
 /** Chooses endpoints and remembers which ones did not respond. */

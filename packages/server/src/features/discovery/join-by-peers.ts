@@ -80,7 +80,7 @@ async function joinThrough(
   }
 
   const wanted = { name: self.name, raftURL: self.peerUrl, etcdURL: self.clientUrl };
-  // The member that served under this ID lost its Raft state with its disk, so a new member replaces it.
+  // If this member is already registered, it has lost its Raft state with its disk, so ask to replace the old ID with a new member.
   const body = JSON.stringify(own === undefined ? wanted : { ...wanted, replaces: formatId(own.id) });
   const response = await requestPeer(ports.client, peer, { method: "POST", path: "/join", body });
   if (response.status === 200) return { reason: takenIn };

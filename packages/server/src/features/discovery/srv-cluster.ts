@@ -12,7 +12,7 @@ export interface SrvQuestion {
   readonly domain: string;
   /** The suffix of the SRV service name, from `--discovery-srv-name`; empty if there is none. */
   readonly serviceName: string;
-  /** This member's name and peer addresses. */
+  /** This member's name. `advertisePeerUrls` holds its peer addresses. */
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
 }

@@ -19,7 +19,7 @@ export async function writeStandbyFile(disk: Disk, dataDir: string, info: Standb
   await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(info)}\n` });
 }
 
-/** Removes the file, when the machine becomes an active member. */
+/** Removes the standby file. Called when the machine becomes an active member. */
 export async function removeStandbyFile(disk: Disk, dataDir: string): Promise<void> {
   const file = pathOf(dataDir);
   if ((await disk.stat(file)) === undefined) return;

@@ -79,7 +79,7 @@ class Registry {
     return this.#keys.waitForChange(this.#members, revision);
   }
 
-  /** Reads the cluster size and the registered members. Rejects if the cluster is full without the key `own`. */
+  /** Reads the cluster size and the registered members. Rejects if the cluster is full and the key `own` is not among its members. */
   async lookFor(own: string): Promise<Found> {
     const size = await this.#size();
     const { entries, revision } = await this.#keys.list(this.#members);

@@ -1,9 +1,10 @@
 /**
- * The steps that a diagnosis recommends, as data, and their shell commands. A command names the endpoints that it is meant for, and
- * comes with what it can lose. It runs as pasted, unless its comment says what to fill in.
+ * The steps that a diagnosis recommends, as data, and their shell commands. A command names the endpoints that it is meant for,
+ * and comes with a description of the data that it can lose. It can be pasted and run unchanged, unless its comment says what to
+ * fill in.
  */
 
-/** One step for an operator. Member IDs are hexadecimal. */
+/** An action that the doctor recommends to an operator. Member IDs are hexadecimal. */
 export type Action =
   /** An `etcdctl` command that changes nothing. */
   | { readonly kind: "inspect"; readonly words: readonly string[] }
@@ -24,18 +25,18 @@ export interface MemberFiles {
   readonly walDir: string;
 }
 
-/** An action, with where and when to take it. */
+/** One step of the doctor's advice: an action, the host on which to take it, and its precondition. */
 export interface Step {
   readonly action: Action;
   /** The endpoints of an `etcdctl` command. By default, the working endpoints are used. */
   readonly endpoints?: readonly string[];
   /** The name of the member on whose machine the command runs. By default, it runs where `doctor` did. */
   readonly host?: string;
-  /** A fact that only the operator can establish, without which the step must not be taken. */
+  /** A precondition of the step that only the operator can verify. It is printed as "only if …". */
   readonly condition?: string;
 }
 
-/** A step as it is shown to the operator. */
+/** A recommended `Step`, together with the shell command that is shown to the operator. */
 export interface Advice extends Step {
   /** The shell command. A trailing comment repeats the host and the condition. */
   readonly command: string;
@@ -45,7 +46,7 @@ export interface Advice extends Step {
 
 /** How the operator's `etcdctl` connects, apart from the endpoints. */
 export interface Access {
-  /** The flag that names the endpoints. */
+  /** The name of the `etcdctl` flag that sets the endpoints, normally `--endpoints`. */
   readonly endpointsFlag: string;
   /** The TLS and login flags, quoted for the shell and without secrets. */
   readonly flags: readonly string[];
@@ -58,13 +59,13 @@ export interface Access {
 /** The connection settings for a cluster without TLS and authentication. */
 export const plainAccess: Access = { endpointsFlag: "--endpoints", flags: [], usesPassword: false, hasTimeout: false };
 
-/** The cluster that commands are addressed to. */
+/** The endpoints and connection flags with which the recommended commands reach the cluster. */
 export interface Destination {
   readonly access: Access;
   readonly endpoints: readonly string[];
 }
 
-/** Returns the step that runs a read-only `etcdctl` command, whose words are separated by spaces. */
+/** Returns the advice step that runs a read-only `etcdctl` command. `words` holds the command's arguments, separated by spaces. */
 export function inspect(words: string): Step {
   return { action: { kind: "inspect", words: words.split(" ") } };
 }

@@ -13,7 +13,7 @@ export interface Availability {
   readonly available: readonly Member[];
   /** Whether the log is in PostgreSQL, where one server suffices. */
   readonly usesJournal: boolean;
-  /** Whether a quorum has confirmed a leader, which needs no disk write. */
+  /** Whether a quorum has confirmed a leader. This needs no disk write, so it can be true although no entry commits. */
   readonly hasLeader: boolean;
   /** Whether the cluster has a leader and, as far as it could be probed, commits entries. */
   readonly hasQuorum: boolean;
@@ -30,7 +30,8 @@ export function availabilityOf(view: ClusterView): Availability {
   const sound = voters.filter((voter) => troubleOf(voter, members) === undefined && !refusesRequests(voter));
   for (const voter of sound) if (available.every((other) => !isCut(voter, other))) available.push(voter);
 
-  // A learner that was probed through the standard API has made no linearizable read.
+  // A learner that was probed through the standard API has made no linearizable read, so its `isCurrent` does not prove that there is
+  // a leader.
   const hasLeader = reporting(members).some(
     ({ isLearner, report }) => report.isCurrent && !(isLearner && report.unchecked.length > 0),
   );
@@ -42,14 +43,14 @@ export function availabilityOf(view: ClusterView): Availability {
   return { voters, available, usesJournal, hasLeader, hasQuorum, failuresTolerated };
 }
 
-/** Returns the state of the witness according to these voters. */
+/** Returns the state of the witness according to these voters' reports. */
 export function witnessOf(voters: readonly Member[]): ReturnType<typeof assessWitness> {
   const witnessId = voters.map(({ report }) => report?.witness?.id).find(Boolean) ?? "";
   const reports = voters.map(({ id, name, report }) => ({ id, name, report: report?.witness }));
   return assessWitness(witnessId, reports);
 }
 
-/** Returns why a member cannot be relied on, as a phrase to follow its name; undefined if it can. */
+/** Returns the reason why a member is unhealthy, as a phrase to follow its name, such as "has no leader"; undefined if it is healthy. */
 export function troubleOf({ id, name, error, report }: Member, members: readonly Member[]): string | undefined {
   if (error !== "") return name === "" ? "was added, but has never started" : `is unreachable (${error})`;
   if (report?.leaderId === 0n && !report.isCurrent) return "has no leader";

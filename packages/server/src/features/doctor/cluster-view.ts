@@ -8,12 +8,12 @@ type Member = doctorpb.ExaminedMember;
 /** The part of an examination that a diagnosis needs. */
 export type Examined = Pick<doctorpb.Examination, "members" | "finishedMs"> & Partial<doctorpb.Examination>;
 
-/** The result of asking one endpoint. */
+/** The result of requesting the doctor's report from one endpoint. */
 export interface EndpointResult {
   readonly endpoint: string;
   /** Why the endpoint did not respond; absent if it did. */
   readonly error?: string | undefined;
-  /** The problem that keeps the endpoint's server waiting for an operator, if that is why the endpoint did not respond. */
+  /** Set if the endpoint did not respond because its server is waiting for an operator: the problem that the operator must resolve. */
   readonly waiting?: doctorpb.Problem | undefined;
   readonly clusterId?: bigint | undefined;
   readonly memberId?: bigint | undefined;
@@ -53,7 +53,10 @@ export function endpointsOf(view: ClusterView, member: Member): string[] {
   return given === undefined ? member.clientUrls.slice(0, 1) : [given];
 }
 
-/** Sorts examinations that committed an entry first, because a member that is cut off from the leader may have an outdated member list. */
+/**
+ * A comparator that puts examinations whose probe entry committed first, because a member that is cut off from the leader may have
+ * an outdated member list.
+ */
 function byKnowledge(left: Examined, right: Examined): number {
   const commits = ({ commit }: Examined) => Number(commit?.error === "");
   return commits(right) - commits(left) || reporting(right.members).length - reporting(left.members).length;
@@ -68,7 +71,8 @@ function withOwnWord(member: Member, results: readonly EndpointResult[]): Member
   const report = member.report?.version ? member.report : (own ?? member.report);
   if (report === undefined) return member;
 
-  // A connection that silently drops packets counts as established until it times out.
+  // Report a peer that did not respond as disconnected, because a connection that silently drops packets counts as established until
+  // it times out.
   const silent = seen.filter(({ error }) => error !== "").map(({ id }) => doctorpb.PeerLink.create({ id }));
   return { ...member, error: "", report: { ...report, links: [...report.links, ...silent] } };
 }

@@ -118,7 +118,7 @@ test("a witness increases the number of tolerated failures only while it is read
 const unreachable = (id: number) => member(id, {}, { report: undefined, error: "refused" });
 const healthy = [member(1), member(2), member(3)];
 
-/** Returns the result of the endpoint of one member, which sees these members. */
+/** Returns the `EndpointResult` of member `id`, whose examination lists `members`. */
 function resultAt(id: number, members: Member[], commitError = "") {
   const examination = { members, finishedMs: 0, commit: { error: commitError } };
   return { endpoint: `given${id}:2379`, clusterId: 1n, memberId: BigInt(id), examination };
@@ -132,7 +132,7 @@ test("endpoints that do not respond are reported and count as failures, although
   assert.match(findings[0]!.message, /m2:2379 does not respond \(reset\), although m2 runs/);
 });
 
-test("two leaders or two copies of a member are critical even if the quorum check is skipped, and the advised actions change nothing", () => {
+test("two leaders, or two copies of a member, are critical even if the quorum check is skipped, and the advice is only to inspect and save data", () => {
   const majority = [unreachable(1), member(2, { leaderId: 2n }), member(3, { leaderId: 2n })];
   const copies = [1n, 2n].map((runId) => resultAt(Number(runId), [member(1, { runId }), member(2)]));
 
@@ -158,12 +158,12 @@ test("an endpoint on the minority side of a partition causes no quorum finding, 
   assert.match(findings[0]!.advice[0]!.loses, /history before revision 9/);
 });
 
-test("the status is unknown if no endpoint could test a commit", () => {
+test("the doctor's overall status is unknown if no endpoint could test whether the cluster commits entries", () => {
   const examination = { members: healthy, finishedMs: 0 };
   assert.equal(diagnoseEndpoints([{ endpoint: "m1", memberId: 1n, examination }]).status, "unknown");
 });
 
-test("quorum recovery is advised only after a backup and a plan, and not if another member holds the witness or a majority runs", () => {
+test("quorum recovery is advised only after saving the data and a dry run, and not if another member holds the witness or a majority is running", () => {
   const leaderless = { isCurrent: false, leaderId: 0n, dataDir: "/var/my etcd" };
   const adviceFor = (members: Member[], access = plainAccess) =>
     diagnoseEndpoints([resultAt(1, members, "no leader")], { access }).findings[0]!.advice;
@@ -206,7 +206,7 @@ test("a learner that has caught up causes a warning unless the number of voters 
   assert.deepEqual([0, 3, 5].map(statusAt), ["warning", "ok", "warning"]);
 });
 
-test("a server that waits for an operator is critical if it may have writes that the cluster lacks", () => {
+test("the status is critical if a server that waits for an operator may have writes that the cluster lacks, and a warning otherwise", () => {
   const statusOf = (loses: string) => {
     const waiting = waitingProblem({ code: "c", reason: "r", command: "etcdutl rejoin", loses });
     return diagnoseEndpoints([resultAt(1, [member(1)]), { endpoint: "m2:2379", error: "closed", waiting }]).status;

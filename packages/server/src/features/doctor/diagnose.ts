@@ -91,7 +91,8 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
   const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
 
-  // After two recoveries, each side waits because of the other. Running both commands would leave no member with data.
+  // After two separate quorum recoveries, each side waits because of the other. Running the suggested command on both would leave no
+  // member with data.
   if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +

@@ -21,12 +21,15 @@ const waitingMsMax = 1_000;
 /** The request that probes whether entries commit. Alarm GET goes through the log in every etcd release, and no alarm blocks it. */
 const probeRequest = AlarmRequest.encode(AlarmRequest.create({ action: AlarmAction.GET }));
 
-/** The gRPC metadata key with which a login asks for a diagnosis-only token, if the normal login does not commit within `waitMs`. */
+/**
+ * `key` is the gRPC metadata key with which a login asks for a diagnosis-only token. That token is issued if the normal login does
+ * not commit within `waitMs`.
+ */
 export const diagnosticLogin = { key: "etcd-ts-diagnostic-login", waitMs: 2_000 } as const;
 
 type Facts = Partial<doctorpb.MemberReport>;
 
-/** Examines the cluster of one member. */
+/** Runs the doctor's health checks on the cluster that a member belongs to. */
 export class Doctor {
   readonly #member: Member;
   readonly #peerClient: PeerClient | undefined;
@@ -97,13 +100,16 @@ export class Doctor {
       const offset = { minMs: report.finishedMs - Math.ceil(clock.wallMs()), maxMs: report.startedMs - sentMs };
       return { ...known, report, clock: offset };
     } catch (error) {
-      // The examination carries only the message, so the log is the only place for the stack trace of a bug.
+      // Log the error, because the examination carries only its message, and the stack trace of a bug would otherwise be lost.
       log.debug("doctor could not examine a member", { member: name, error });
       return { ...known, error: (error as Error).message || "no response", waiting: await this.#waitingAt(peerUrls) };
     }
   }
 
-  /** Resolves with the reason why the server at these URLs waits for an operator, if it does. */
+  /**
+   * Resolves with the reason why the server at these URLs is waiting for an operator; undefined if it is not waiting or does not
+   * respond.
+   */
   async #waitingAt([url]: readonly string[]): Promise<doctorpb.Problem | undefined> {
     if (url === undefined || this.#peerClient === undefined) return undefined;
 
@@ -119,14 +125,15 @@ export class Doctor {
     return Promise.all(results);
   }
 
-  /** Requests a member's report over the peer port. Resolves with undefined if the member runs, but provides no report. */
+  /** Requests a member's report over the peer port. Resolves with undefined if the member is running but provides no report. */
   async #requestReport(id: bigint): Promise<doctorpb.MemberReport | undefined> {
     const member = this.#member;
     const result = await within(member.ports.clock, reportMsMax, member.reportOf(id, doctorSection));
     if (result === undefined) throw new Error("no response on the peer port");
     if (result.state === "failed") throw new Error(result.error);
 
-    // Anything may listen at the address of a dead member, and the older route does not check who responds.
+    // Verify who responded: any process may listen at the address of a dead member, and the older report route does not check the
+    // responder.
     if (result.state === "reported") checkAuthor(result.value, { clusterId: member.clusterId, memberId: id });
     else if (!member.cluster.connectionOf(id).isConnected) throw new Error("no peer connection");
     return result.value;
@@ -188,7 +195,10 @@ export class Doctor {
     });
   }
 
-  /** Returns the state of each peer link. A leader first waits for connected peers to store its last entry, as they lag under load. */
+  /**
+   * Returns the state of the connection to each peer. A leader first waits for connected peers to store its last entry, because
+   * they lag under load.
+   */
   async #links(): Promise<doctorpb.PeerLink[]> {
     const member = this.#member;
     const { clock } = member.ports;

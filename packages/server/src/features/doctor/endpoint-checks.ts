@@ -30,7 +30,7 @@ export function findSplit(results: readonly EndpointResult[]): Fault | undefined
   };
 }
 
-/** Finds the endpoints at which a client cannot write, unless the finding of a member explains it. */
+/** Finds the endpoints through which a client cannot write, unless a finding about a member already explains the failure. */
 export function* checkEndpoints(view: ClusterView): Iterable<Fault> {
   for (const result of view.results) {
     const trouble = troubleAt(result, view);
@@ -58,7 +58,7 @@ function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, v
     const remedy = "Check the firewall, --listen-client-urls and the certificates";
     if (owner !== undefined) return `does not respond (${error}), although ${nameOf(owner)} runs. ${remedy}`;
 
-    // A server opens its client port only after it has joined.
+    // The server may still be waiting to join, because it opens its client port only after it has joined.
     const urls = view.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
     const joining =
       urls.length === 0 ? "" : `. If its server waits to join, read its log, or restart with --join ${urls.join(",")}`;

@@ -1,4 +1,4 @@
-/** The result of a diagnosis, as `etcdctl doctor -w json` prints it, and the vocabulary of the checks. */
+/** The types of a diagnosis, as `etcdctl doctor -w json` prints it, and the names and helpers that the checks share. */
 import type { doctorpb } from "@etcd-ts/proto";
 import type { Advice, Step } from "./advice.ts";
 
@@ -33,7 +33,7 @@ export const examinationMsMax = catchUpMsMax + reportMsMax;
 /** A problem, and what to do about it. */
 export interface Finding {
   readonly check: CheckName;
-  /** `critical`: requests fail, or data is at risk now. */
+  /** The severity of the finding. `critical` means that requests fail, or that data is at risk now. */
   readonly severity: "critical" | "warning";
   readonly message: string;
   /** The recommended steps, in order. */
@@ -65,7 +65,10 @@ export interface Unchecked {
   readonly members: readonly string[];
 }
 
-/** The state of a cluster. It is `ok` only if every check that is not skipped ran on every member and found nothing. */
+/**
+ * The doctor's diagnosis of a cluster. Its status is `ok` only if every check that is not skipped ran on every member and found
+ * nothing.
+ */
 export interface Diagnosis {
   readonly status: "ok" | "warning" | "critical" | "unknown";
   readonly summary: string;

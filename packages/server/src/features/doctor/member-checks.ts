@@ -1,4 +1,4 @@
-/** The checks of single members: voters, their connections, learners, and the problems that members report themselves. */
+/** The doctor's checks of individual members: voters, their connections, learners, and the problems that members report themselves. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
@@ -29,7 +29,7 @@ export function* checkVoters(view: ClusterView): Iterable<Fault> {
   }
 }
 
-/** Finds members that run, but cannot reach each other. */
+/** Finds members that are running but cannot reach each other. */
 export function* checkConnections({ members }: ClusterView): Iterable<Fault> {
   const responding = members.filter(({ error }) => error === "");
 
@@ -79,7 +79,7 @@ function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name
 
 /** Finds learners that are unreachable or lagging, and learners that have caught up but have not been promoted. */
 export function* checkLearners(view: ClusterView): Iterable<Fault> {
-  // Without a quorum no learner is current, and none can be promoted or removed.
+  // Report nothing without a quorum: no learner can then be up to date, and none can be promoted or removed.
   const { hasQuorum, voters } = availabilityOf(view);
   if (!hasQuorum) return;
 

@@ -1,8 +1,9 @@
 /**
- * Checks, without joining, whether the configuration would allow a join: whether `--join` leads to another member, and whether each voter
- * would accept this member's cluster name and token.
+ * Checks, without joining, whether the configuration would allow a join: whether `--join` leads to another member, and whether
+ * each voter would accept this member's cluster name and token.
  *
- * The token itself is presented, as in a join, because a fingerprint in a report could be cracked offline.
+ * The token itself is sent to the voters, as in a join. Comparing fingerprints in the doctor's reports would be unsafe, because a
+ * fingerprint could be cracked offline.
  */
 
 import { within } from "../../lib/wait.ts";
@@ -61,7 +62,7 @@ export class RejoinCheck implements Service {
   async #respond(auth: PeerAuth, token: unknown): Promise<PeerResponse> {
     const refusal = await auth.refusal(this.#member, token);
 
-    // A wrong token must be recorded here as it is in a join, so that guessing is noticed.
+    // Record a wrong token in the audit log, as a real join does, so that attempts to guess the token are noticed.
     if (refusal !== undefined && token !== "") {
       const reason = "a peer presented a join token for a check";
       recordAction(this.#member, { action: "check-join", reason, error: new Error(refusal) });
@@ -71,7 +72,7 @@ export class RejoinCheck implements Service {
 
   async #checkList({ urls, replicas }: JoinConfig, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { clusterId, memberId, membership, ports } = this.#member;
-    // A StatefulSet pod recomputes its `--join` list at each start.
+    // Skip the check for a StatefulSet pod, because it recomputes its `--join` list at each start.
     if (replicas !== undefined) return [];
 
     const unknown = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));
@@ -107,13 +108,16 @@ export class RejoinCheck implements Service {
     return [`the cluster's name is ${name}, but --initial-cluster-token is ${own}`];
   }
 
-  /** Returns the voters' refusals of this member's join token. All are asked, because any may be the leader at the time of a join. */
+  /**
+   * Checks this member's join token with the voters, and returns their refusals. All voters are asked, because any of them may be
+   * the leader at the time of a join.
+   */
   async #checkToken(auth: PeerAuth, others: readonly ReadonlyMember[]): Promise<string[]> {
     const { cluster, network, ports } = this.#member;
     const token = await auth.token().catch((error: Error) => error);
     if (token instanceof Error) return [token.message];
 
-    // Anything may listen at the address of a member that is down, and must not get the token.
+    // Ask only connected members: any process may listen at the address of a member that is down, and it must not get the token.
     const connected = others.filter(({ id }) => cluster.connectionOf(id).isConnected);
     const request = { method: "POST", path: checkPath, body: json({ token }) } as const;
     const responses = await Promise.all(

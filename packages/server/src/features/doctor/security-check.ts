@@ -4,10 +4,10 @@ import { inspect } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import { type Fault, namesOf, reporting } from "./finding.ts";
 
-/** A way in which a member can be exposed. */
+/** A security weakness that a member's listeners can have. */
 interface Weakness {
   isIn(security: doctorpb.Security): boolean;
-  /** Returns the finding for the members with these names. */
+  /** Returns the message of the finding, given the names of the affected members. */
   describe(names: string): string;
 }
 

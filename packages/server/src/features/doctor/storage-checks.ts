@@ -1,4 +1,4 @@
-/** The checks of the data: alarms, space, fsync latency and the backup. */
+/** The doctor's checks of storage: alarms, space, fsync latency and the backup. */
 import { formatGoDuration } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
@@ -13,11 +13,11 @@ const freeDiskBytesMin = 128 * mebibyte;
 const fsyncMsMax = 50;
 const backupLagMsMax = 60_000;
 
-/** Finds the alarms that any member knows of. */
+/** Reports the active alarms that the members know of. */
 export function* checkAlarms(view: ClusterView): Iterable<Fault> {
   const { members } = view;
   const reports = reporting(members).map(({ report }) => report);
-  // A member that is behind may still hold an alarm that has been disarmed.
+  // Prefer the alarms of up-to-date members, because a member that is behind may still report an alarm that has been disarmed.
   const current = reports.filter(({ isCurrent }) => isCurrent);
   const alarms = (current.length > 0 ? current : reports).flatMap((report) => report.alarms);
   const names = new Set(alarms.map((alarm) => alarm.name));
@@ -130,7 +130,7 @@ function reclaimSteps(view: ClusterView): Step[] {
   const reports = reporting(members).map(({ report }) => report);
   const revision = Math.max(...reports.map((report) => report.revision));
 
-  // `--cluster` would fail at a learner, and at a member that is down.
+  // List the endpoints of the responding voters, because `defrag --cluster` would fail at a learner, and at a member that is down.
   const voters = members.filter(({ error, isLearner }) => error === "" && !isLearner);
   const defragment: Step = {
     action: { kind: "defragment" },

@@ -2,7 +2,10 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 
-/** Returns the problem in a `WaitingReport`; undefined if the value is not one. It is critical if ending the wait loses data. */
+/**
+ * Converts a `WaitingReport` to a doctor's `Problem`; undefined if the value is not a valid report. The problem is critical if the
+ * command that ends the wait loses data.
+ */
 export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   const report = decodeWaitingReport(value);
   if (report === undefined) return undefined;

@@ -7,7 +7,7 @@ import { isNewCluster, nextStep, type SetupStep } from "./new-cluster.ts";
 
 /** The root user of a new cluster. */
 export interface InitialRoot {
-  /** Resolves with the bcrypt hash of the password. If absent, root has none, and only a certificate identifies it. */
+  /** Resolves with the bcrypt hash of root's password. If absent, root has no password, and can log in only with a client certificate. */
   readonly hashPassword?: (() => Promise<string>) | undefined;
 }
 
@@ -29,7 +29,10 @@ const surveysMax = 5;
 export class InitialAuth {
   readonly #member: Member;
   readonly #root: InitialRoot | undefined;
-  /** Map from peer ID to whether that peer last said it sets up the root user. A peer that has crashed since is still waited for. */
+  /**
+   * Map from peer ID to whether that peer last reported that it sets up the root user. A peer that has crashed since is still
+   * waited for.
+   */
   readonly #responses = new Map<bigint, boolean>();
 
   constructor(member: Member, { root }: InitialAuthOptions) {
@@ -57,7 +60,7 @@ export class InitialAuth {
     );
   }
 
-  /** Proposes the remaining steps. Other members may do so too: a step that is repeated is rejected or changes nothing. */
+  /** Proposes the remaining steps of the root user's setup. Other members may do so too: a repeated step is rejected or changes nothing. */
   async #setUp(root: InitialRoot): Promise<void> {
     const { auth, ports, options } = this.#member;
     const hash = await root.hashPassword?.();
@@ -72,7 +75,7 @@ export class InitialAuth {
     }
   }
 
-  /** Resolves once the cluster is not new, or no peer is known to set up the root user. */
+  /** Resolves once the cluster is no longer new, or no peer is known to be setting up the root user. */
   async #waitForPeers(): Promise<void> {
     const { ports, options, membership, memberId } = this.#member;
     let isLogged = false;

@@ -1,4 +1,4 @@
-/** Decides what a running member with `--join` does once it knows that it was removed. That depends on who removed it. */
+/** Decides what a running member with `--join` does once it learns that it was removed. The decision depends on who removed it. */
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { formatId, formatLineage, type RemovalCause } from "../../state/membership/index.ts";
@@ -54,7 +54,7 @@ export async function decideAfterRemoval(member: Member, parts: RemovalParts): P
   const isRecovery = removers.some(({ status }) => (status?.generation ?? lineage) !== lineage);
   if (isRecovery || (removers.length > 0 && !hasFollowed)) return after("automatic");
 
-  // If the peer that reported the removal is unreachable now, the next start asks again.
+  // Restart if no peer responded. The peer that reported the removal is then unreachable, and the next start asks for the cause again.
   return { restarts: !membership.isRemoved(memberId) && !responses.some(({ hasResponded }) => hasResponded) };
 }
 

@@ -1,4 +1,7 @@
-/** Remembers which members dial this server. A call proves that a cluster has a member at this address, whatever `--join` lists. */
+/**
+ * Remembers which members have connected to this server's peer port. Such a connection proves that some cluster has a member at
+ * this address, whatever `--join` lists.
+ */
 import { waitMs } from "../../lib/wait.ts";
 import type { Clock, LinkHeaders } from "../../ports/index.ts";
 import { decodeId, decodeUrls } from "./protocol.ts";
@@ -9,17 +12,20 @@ export interface Caller {
   readonly peerUrls: readonly string[];
 }
 
-/** The time to wait for callers. A member redials after at most 1 s, and TCP may take another second to repeat a lost SYN. */
+/**
+ * How long to wait for the members of an existing cluster to connect to this one. A member redials after at most 1 s, and TCP may
+ * take another second to repeat a lost SYN.
+ */
 const listenMs = 2_500;
 /** How long a caller is remembered after its last call. It is long enough for the caller to reboot. */
 const rememberMs = 60_000;
 const callersMax = 16;
 
-/** The recent callers of one server, from the moment that its peer port opens. */
+/** Tracks the members that have recently connected to this server, from the moment that its peer port opens. */
 export class Callers {
   readonly #clock: Clock;
   readonly #openedMs: number;
-  /** Map from a caller's comma-separated peer URLs to its last call, with the oldest call first. */
+  /** Map from a caller's comma-separated peer URLs to its last connection attempt, oldest first. */
   readonly #calls = new Map<string, Caller & { readonly atMs: number }>();
 
   constructor(clock: Clock) {
@@ -31,12 +37,15 @@ export class Callers {
     return [...this.#calls.values()].filter(({ atMs }) => this.#clock.nowMs() - atMs < rememberMs);
   }
 
-  /** Whether every running member that knows this address has had time to call. */
+  /** Whether the peer port has been open for `listenMs`, so that every running member that knows this address has had time to connect. */
   get hasListened(): boolean {
     return this.#clock.nowMs() >= this.#openedMs + listenMs;
   }
 
-  /** Resolves once every running member that knows this address has had time to call. */
+  /**
+   * Resolves once the peer port has been open for `listenMs`, so that every running member that knows this address has had time to
+   * connect.
+   */
   listen(): Promise<void> {
     return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));
   }

@@ -16,8 +16,8 @@ export function clusterNameOf({ initialClusterToken }: Pick<MemberOptions, "init
 }
 
 /**
- * Returns the name of a cluster whose leader has recorded none: the one name that its responding voters have. Earlier releases
- * ignored the flag, so the voters may disagree, and the cluster is then unnamed.
+ * Returns the name of a cluster whose leader has recorded none: the name on which all responding voters that have a name agree.
+ * Earlier releases ignored the flag that sets the name, so the voters may disagree, and the result is then "".
  */
 export async function agreedClusterName(leader: Member, client: PeerClient): Promise<string> {
   const connected = leader.membership.voters.filter(({ id }) => leader.cluster.connectionOf(id).isConnected);

@@ -1,9 +1,9 @@
 /**
  * Decides what a member without data does next, from one round of status requests. The decision is a pure function.
  *
- * Only one member, the one with the lowest name, creates a cluster; the others copy its member list. It does so only after every
- * listed peer has reported that it saw exactly the same IDs, all empty. IDs are random and never survive a lost disk, so no report
- * from before a wipe can count. docs/adr/0029-joining.md has the argument.
+ * Only the member with the lowest name creates a cluster; the others copy its member list. It creates the cluster only after every
+ * listed peer has reported that it saw exactly the same member IDs, all without data. IDs are random and never survive a lost
+ * disk, so a report from before a disk was wiped cannot count. docs/adr/0029-joining.md has the full argument.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -19,7 +19,7 @@ export type StartDecision =
   | { readonly kind: "called"; readonly caller: Caller }
   | { readonly kind: "wait"; readonly reason: string; readonly emptyIds?: readonly string[] };
 
-/** A member without data, and the responses of its peers. */
+/** The inputs of the start decision: a member without data, and the responses of its peers. */
 export interface StartView {
   readonly self: Participant;
   /** The value of `--bootstrap-expect`; 0 means that this member only joins. */
@@ -27,7 +27,7 @@ export interface StartView {
   /** Whether the data directory holds the data of a removed member. */
   readonly hasOldData: boolean;
   readonly responses: readonly StatusResponse[];
-  /** The cluster name in this member's flags, or an empty one. */
+  /** The cluster name from this member's flags; empty if they give none. */
   readonly clusterName: string;
   /** The members that have recently connected to this member; undefined until every running member has had time to connect. */
   readonly callers: readonly Caller[] | undefined;
@@ -81,7 +81,8 @@ function decideBootstrap(view: StartView): StartDecision {
   const byId = new Map([self, ...peers.map((status) => status.self!)].map((one) => [one.id, one]));
   const members = [...byId.values()].sort((left, right) => compareText(left.id, right.id));
 
-  // Until this member reports `emptyIds`, no other one can bootstrap with it. Callers that are now empty themselves are ignored.
+  // Wait until the callers are known. Meanwhile this member reports no `emptyIds`, so no other member can bootstrap with it. Callers
+  // that have since lost their own data are ignored.
   if (callers === undefined) return wait("listening for calls from an existing cluster");
   const emptyUrls = members.flatMap(({ peerUrls }) => peerUrls);
   const caller = callers.find(({ peerUrls }) => !peerUrls.some((url) => emptyUrls.includes(url)));

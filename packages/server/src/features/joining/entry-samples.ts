@@ -1,9 +1,9 @@
 /**
- * Detects logs that have different entries at one index and term, which Raft takes for equal. That happens when a reverted voter forgets
- * its vote, and helps to elect a second leader for a term.
+ * Detects logs that have different entries at the same index and term, which Raft assumes to be equal. That happens when a voter
+ * whose disk was reverted forgets its vote, and helps to elect a second leader for a term.
  *
- * Two leaders of a term either begin it at different indexes, or append different requests after their empty first entries. So a term's
- * first two entries identify its leader. The text form of these samples is a list of `term:index:mark`, each followed by
+ * Two leaders of a term either begin it at different indexes, or append different requests after their empty first entries. So a
+ * term's first two entries identify its leader. The text form of these samples is a list of `term:index:mark`, each followed by
  * `:first` if it is known to begin its term.
  */
 import { DecodeError } from "@etcd-ts/proto";
@@ -14,14 +14,17 @@ import { type Position, termStartsUpTo } from "./log-summary.ts";
 /** The position of an entry, and a short text that identifies its content. */
 export interface EntrySample extends Position {
   readonly mark: string;
-  /** Whether the entry is known to be the first of its term. A log that begins within a term cannot tell. */
+  /** Whether the entry is known to be the first of its term. This is unknown if the log begins in the middle of that term. */
   readonly isFirst?: boolean;
 }
 
-/** The number of samples that a member keeps and sends: two for each of its last four terms. */
+/** The number of entry samples that a member keeps and sends to its peers: two for each of its last four terms. */
 export const samplesMax = 8;
 
-/** Returns the sample of an entry. It uses the request's ID, because the bytes of an entry depend on the release that has sent it. */
+/**
+ * Returns the sample that identifies an entry. It holds the request's ID, not a hash, because the bytes of an entry depend on the
+ * release that sent it.
+ */
 export function sampleOf({ index, term, type, data }: Entry): EntrySample {
   if (type !== EntryType.normal) return { index, term, mark: "change" };
   if (data.length === 0) return { index, term, mark: "empty" };
@@ -34,7 +37,10 @@ export function sampleOf({ index, term, type, data }: Entry): EntrySample {
   }
 }
 
-/** Returns the samples of the first two entries that the log still has of each recent term, up to `commit`, oldest first. */
+/**
+ * Returns samples of the committed entries up to index `commit`, oldest first. For each recent term, they cover the first two
+ * entries that are still in the log.
+ */
 export function samplesUpTo(raftLog: MemoryStorage, commit: number): EntrySample[] {
   const indexes = termStartsUpTo(raftLog, commit).flatMap(({ index }) => [index, index + 1]);
   const committed = [...new Set(indexes)].filter((index) => index <= commit).sort((left, right) => left - right);
@@ -43,18 +49,19 @@ export function samplesUpTo(raftLog: MemoryStorage, commit: number): EntrySample
   return samples.map((sample) => ({ ...sample, isFirst: raftLog.term(sample.index - 1) !== sample.term }));
 }
 
-/** Returns whether the log has entries of the sample's term from another leader than the one that has appended the sampled entry. */
+/** Returns whether the log's entries of the sample's term come from a different leader than the sampled entry. */
 export function contradicts(raftLog: MemoryStorage, sample: EntrySample): boolean {
   const own = sampleAt(raftLog, sample.index);
   if (own === undefined) return false;
   if (own.term === sample.term) return own.mark !== sample.mark;
 
-  // A log with a later entry of that term would have had the sampled one too.
+  // The log has an earlier term at the sampled index. If it also has a later entry of the sample's term, that entry is from another
+  // leader: the same leader's log would include the sampled entry.
   const isOfTerm = ({ term }: Position) => term === sample.term;
   return own.term < sample.term && termStartsUpTo(raftLog, raftLog.lastIndex()).some(isOfTerm);
 }
 
-/** Returns whether two samples of committed entries cannot be from one log. */
+/** Returns whether two samples of committed entries contradict each other, so that they cannot come from the same log. */
 export function areInConflict(left: EntrySample, right: EntrySample): boolean {
   if (left.term !== right.term) return false;
   return left.index === right.index ? left.mark !== right.mark : left.isFirst === true && right.isFirst === true;

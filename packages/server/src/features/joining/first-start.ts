@@ -28,9 +28,12 @@ import type { Waiting } from "./waiting.ts";
 /** The values of `--join` and `--bootstrap-expect`. */
 export interface JoinConfig {
   readonly urls: readonly string[];
-  /** 0 if this member never bootstraps a cluster. */
+  /** The number of initial members, from `--bootstrap-expect`; 0 if this member never bootstraps a cluster. */
   readonly bootstrapExpect: number;
-  /** The number of replicas of the StatefulSet, if this member is one of its pods. A pod that left in a scale-down may join again. */
+  /**
+   * The number of replicas of the StatefulSet, if this member is one of its pods. If set, a member that left in a scale-down may
+   * join again.
+   */
   readonly replicas?: number;
 }
 
@@ -42,7 +45,10 @@ interface FirstStartParts {
   readonly waiting: Waiting;
 }
 
-/** Returns the pause after a round of requests: short at first, when peers are usually starting too. */
+/**
+ * Returns the pause in milliseconds after a round of requests. It is shorter for the first rounds, when the peers are usually
+ * starting too.
+ */
 export function pauseMsAfter(round: number): number {
   return round < 20 ? 250 : 1_000;
 }
@@ -51,7 +57,7 @@ export function pauseMsAfter(round: number): number {
 export class FirstStart {
   /** The response to status requests while this member waits; undefined before and afterwards. */
   status: PeerStatus | undefined;
-  /** Why this member bootstrapped a cluster, if it decided so in this run. */
+  /** The reason why this member bootstrapped a cluster; undefined unless it decided to do so during this start. */
   bootstrapReason: string | undefined;
   readonly #ports: MemberPorts;
   readonly #options: MemberOptions;
@@ -133,7 +139,8 @@ export class FirstStart {
       case "wait":
         return this.#waits(decision.reason);
       case "called": {
-        // The incoming connection is not authenticated, so this member does not send its join token to that URL.
+        // Do not join the caller's cluster automatically: the incoming connection is not authenticated, so this member must not send
+        // its join token to that URL.
         const { clusterId, peerUrls } = decision.caller;
         return this.#needsOperator(
           "second-cluster",

@@ -1,9 +1,11 @@
 /**
- * Keeps the generations of a cluster apart (ADR 0033). Each member sends its lineage (its list of generations) to its peers, and
- * compares a peer's lineage with its own before it accepts the peer's traffic or its report of a removal.
+ * Prevents members of different generations of a cluster from working together (ADR 0033). Each member sends its lineage (its list
+ * of generations) to its peers, and compares a peer's lineage with its own before it accepts the peer's traffic or its report of a
+ * removal.
  *
- * A recovery removes all other members, so whoever is in the member list afterwards has joined the new generation. Such a member may
- * still report an earlier one: it is catching up, or it applied the entry under a release that ignores it.
+ * A quorum recovery removes all other members, so every member that is in the member list afterwards has joined the new
+ * generation. Such a member may still report an earlier generation: it is catching up, or it applied the recovery's entry under a
+ * release that ignores it.
  */
 import { assert } from "../../lib/assert.ts";
 import {
@@ -60,7 +62,10 @@ export class GenerationGuard implements PeerGuard {
     return this.#storage?.raftLog;
   }
 
-  /** Runs one attempt to start the member, and follows its log and its state from then on. */
+  /**
+   * Runs one attempt to start the member. Keeps references to its log and to the started member, from which the guard reads its
+   * history.
+   */
   async follow<Started extends Member>(
     start: (onLogOpened: (log: OpenedLog) => void) => Promise<Started>,
   ): Promise<Started> {
@@ -95,7 +100,7 @@ export class GenerationGuard implements PeerGuard {
     if (this.#hasOtherSurvivor(member, { history, peerId, theirs }))
       return "a recovery ran on another copy of a member";
 
-    // A removed member gets the usual response, from which it learns of this generation.
+    // Do not refuse a current or removed member. A removed member gets the usual response, from which it learns of this generation.
     if (membership.member(peerId) !== undefined || membership.isRemoved(peerId)) return undefined;
 
     const relation = compareLineage(theirs, membership.generations);
@@ -106,10 +111,14 @@ export class GenerationGuard implements PeerGuard {
     return !this.acceptsRemoval(headers[generationHeader]);
   }
 
-  /** Returns whether to believe a peer with this lineage that reports this member as removed. In case of doubt, quarantines the member. */
+  /**
+   * Returns whether to believe a peer's report that this member was removed, given the peer's `lineage` of generations. If the
+   * report is doubtful, quarantines the member.
+   */
   acceptsRemoval(lineage: string | undefined): boolean {
     const history = this.#history();
-    // A member that is still rebuilding its store only fails its start, and keeps its data.
+    // There is no history while the member is still rebuilding its store. Believing the report is then safe: it only fails the start,
+    // and the data is kept.
     if (history === undefined) return true;
 
     const verdict = judgeRemoval(history, lineage);
@@ -118,8 +127,8 @@ export class GenerationGuard implements PeerGuard {
   }
 
   /**
-   * Returns a response that credibly reports the starting member as removed, if there is one. Throws `QuarantineError` if an
-   * operator must decide. If the store is open already, `stored` must be its state.
+   * Returns a peer's response that credibly reports the starting member as removed, if there is one. Throws `QuarantineError` if
+   * an operator must decide. If the member's store is already open, pass the history that it holds as `stored`.
    */
   async findRemover(
     responses: readonly StatusResponse[],
@@ -148,8 +157,9 @@ export class GenerationGuard implements PeerGuard {
   }
 
   /**
-   * Returns whether this member or the peer has the ID of a survivor, but not the data on which the recovery ran. Raft cannot notice that:
-   * both copies have continued one term, so their different entries have equal indexes and terms.
+   * Returns whether this member or the peer has the ID of a quorum recovery's survivor, but not the copy of the data on which the
+   * recovery ran. Raft cannot detect this: both copies have continued the same term, so their different entries have equal indexes
+   * and terms.
    */
   #hasOtherSurvivor(
     { memberId, options }: Member,
@@ -160,7 +170,8 @@ export class GenerationGuard implements PeerGuard {
     const own = missed.find(({ survivorId }) => survivorId === memberId);
     if (own === undefined) return generationsBeyond(ours, theirs).some(({ survivorId }) => survivorId === peerId);
 
-    // A recovery drill on a copy at another address must not stop the original.
+    // Quarantine this member only if the recovery ran at its own address. A recovery drill on a copy at another address must not stop
+    // the original.
     if (own.survivorAddress === addressHash(options.advertisePeerUrls))
       this.#quarantine(otherCopyRecovered(history, missed));
     return true;
@@ -174,13 +185,17 @@ export class GenerationGuard implements PeerGuard {
   }
 }
 
-/** Returns the quarantine of a data directory that has missed generations, one of which began on another copy of it. */
+/**
+ * Returns the `Quarantine` record for a data directory that has missed quorum recoveries, one of which ran on another copy of this
+ * directory.
+ */
 function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]): Quarantine {
   const [first] = missed;
   assert(first !== undefined, "the generation of the other copy was missed");
   const evidence = `a quorum recovery on another copy of this data directory has led to generation ${generationName(missed)}`;
 
-  // The recovery took its copy for the newest data, so what it has recorded about a loss says nothing about this one.
+  // Ignore the loss that the recovery recorded. The recovery assumed that its own copy had the newest data, so that record says
+  // nothing about this copy.
   if (hasWritesBeyond(history, { ...first, loss: "unknown" }))
     return leftBehind(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
   return { ...revertedQuarantine(evidence), mayKeepData: false };

@@ -29,12 +29,12 @@ export interface IdentityCheckParts {
   quarantine(quarantine: Quarantine): void;
 }
 
-/** A member whose data is open, and which does not run yet. */
+/** A member whose data directory has been opened, but which is not running yet. */
 export interface OpenedMember extends Identity {
   readonly membership: Membership;
   /** The cluster and member list that the member got at its first start. Absent unless the member was created by `--join`. */
   readonly placement: Placement | undefined;
-  /** Whether this start forces a new cluster, which an operator may do on any copy. */
+  /** Whether this start forces a new cluster. An operator may do that on any copy of the data, so the identity checks are skipped. */
   readonly isForced: boolean;
 }
 
@@ -42,7 +42,7 @@ const tickMs = 1_000;
 
 /** Checks the identity of one server's data directory. Use it as a peer guard, and call `beforeRun` and then `watch`. */
 export class IdentityCheck implements PeerGuard {
-  /** The token of this incarnation; empty until it is durable. */
+  /** The random token of this member's current incarnation; empty until the token has been stored durably. */
   token = "";
   readonly #parts: IdentityCheckParts;
   #ignoredIds: readonly string[] = [];
@@ -103,7 +103,7 @@ export class IdentityCheck implements PeerGuard {
     });
   }
 
-  /** Records the peers' incarnations, and examines the other clusters that dial the running member, until it stops. */
+  /** Until the member stops, periodically records the peers' incarnations and examines any other cluster that connects to the member. */
   watch(member: Member, placement: Placement | undefined): void {
     const { clock } = this.#parts.ports;
     this.#member = member;
@@ -139,10 +139,13 @@ export class IdentityCheck implements PeerGuard {
     return checkMove({ ...this.#parts, clock: ports.clock }, { self, clusterId: formatId(clusterId), members, listed });
   }
 
-  /** Looks for a rival cluster before a restored single-member cluster starts, which would serve clients before `watch` could stop it. */
+  /**
+   * Looks for a rival cluster before a restored single-member cluster starts. Such a cluster would otherwise serve clients before
+   * `watch` could stop it.
+   */
   async #checkRestored({ membership }: OpenedMember): Promise<void> {
     const { options, listed, client, callers } = this.#parts;
-    // Without `--join`, this is the first start of any restored single server, which must not be delayed.
+    // Skip the check without `--join`. It would otherwise delay the first start of every restored single-member cluster.
     if (membership.voters.length !== 1 || listed.length === 0) return;
 
     await callers.listen();
@@ -172,7 +175,7 @@ export class IdentityCheck implements PeerGuard {
     });
   }
 
-  /** Returns whether the record is durable. */
+  /** Writes the incarnation record, and returns whether it is durable. A disk error is logged, not thrown. */
   async #save(record: IncarnationRecord): Promise<boolean> {
     const { ports, options } = this.#parts;
     try {

@@ -52,7 +52,7 @@ test("a peer without a valid incarnation is admitted, as Go etcd and earlier rel
   assert.equal(await call("x,y"), undefined);
 });
 
-test("an original member that returns before its clone's address is committed is admitted, and the clone is then refused", async () => {
+test("if the original member returns before its clone's address is committed, the original is admitted and the clone is refused", async () => {
   const { stored, call, tick } = guarded();
   assert.equal(await call("2,c,a", { host: "clone" }), undefined);
   tick(3);

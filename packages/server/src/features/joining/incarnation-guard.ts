@@ -1,10 +1,12 @@
 /**
- * Admits one incarnation of each peer to Raft traffic, and names the refused ones in a header, so that they quarantine themselves.
+ * Admits one incarnation of each peer to Raft traffic. The refused incarnations are listed in a header, so that they quarantine
+ * themselves.
  *
- * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same ID. A new address is
- * not proof.
- * An incarnation becomes the known one only after it has taken part at the URLs in the member list. Until then the original can
- * return, after a clone has won a race or the wrong volume was mounted.
+ * A refusal needs proof: a lineage that lacks a known run, or a response from another process with the same member ID. A new
+ * address is not proof.
+ *
+ * An incarnation is recorded as the known one only after it has taken part in Raft at the URLs in the member list. Until then the
+ * original member can still return, for example after a clone has won a race or the wrong volume was mounted.
  */
 import { assert } from "../../lib/assert.ts";
 import type { LinkHeaders, PeerClient, PeerGuard } from "../../ports/index.ts";
@@ -32,7 +34,7 @@ export interface IncarnationGuardParts {
   isConnected(id: bigint): boolean;
   /** Called when the known incarnations have changed, to store them. */
   onKnown(known: ReadonlyMap<string, Incarnation>): void;
-  /** Called when an admitted peer refuses this process. */
+  /** Called when a peer that this member has admitted refuses this member's current incarnation. */
   onRefused(verdict: Verdict, peerId: bigint): void;
 }
 
@@ -49,14 +51,17 @@ const refusalTexts = {
 } as const;
 
 const refusedMax = 16;
-/** The number of ticks for which an incarnation must stay connected before it is recorded. One whose log is too short stops sooner. */
+/**
+ * The number of ticks for which a peer's incarnation must stay connected before it is recorded. A peer whose log is too short
+ * stops sooner than that, and so is never recorded.
+ */
 const probationTicks = 3;
 
-/** The peer guard of one running member. */
+/** The `PeerGuard` that admits only one incarnation of each peer, on behalf of one running member. */
 export class IncarnationGuard implements PeerGuard {
   readonly #parts: IncarnationGuardParts;
   readonly #admitted = new Map<bigint, Process & { connectedTicks: number }>();
-  /** The members for which a new incarnation is being checked. */
+  /** The IDs of the members whose new incarnation is being checked. */
   readonly #checking = new Set<bigint>();
   /** Map from the token of a refused incarnation to the reason, oldest first. */
   readonly #refused = new Map<string, Verdict>();
@@ -85,7 +90,7 @@ export class IncarnationGuard implements PeerGuard {
     if (incarnation === undefined || peerUrls === undefined || membership.member(peerId) === undefined)
       return undefined;
 
-    // After two members have swapped addresses, each one connects to itself.
+    // Let this member's own incarnation pass: after two members have swapped addresses, each one connects to itself.
     const { token } = incarnation;
     if (token === own.token) return undefined;
 
@@ -99,7 +104,10 @@ export class IncarnationGuard implements PeerGuard {
     return verdict && refusalTexts[verdict];
   }
 
-  /** Records the admitted incarnations that run at their members' URLs. Call it every second while there is a leader. */
+  /**
+   * Records as known each admitted incarnation that has stayed connected for `probationTicks` and runs at its member's registered
+   * peer URLs. Call it every second while there is a leader.
+   */
   tick(): void {
     const { membership } = this.#parts;
     for (const [id, admitted] of this.#admitted) {
@@ -121,7 +129,10 @@ export class IncarnationGuard implements PeerGuard {
     this.#parts.onKnown(known);
   }
 
-  /** Admits or refuses a peer's new incarnation. Unless it is a plain restart, first checks whether the previous process still runs. */
+  /**
+   * Admits or refuses a peer's new incarnation. Unless the peer has simply restarted, first checks whether its previous process is
+   * still running.
+   */
   #examine(id: bigint, candidate: Process): void {
     if (this.#checking.has(id)) return;
 
@@ -131,7 +142,8 @@ export class IncarnationGuard implements PeerGuard {
     const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
     const hasMoved = !hasSameItems(recorded, candidate.peerUrls);
     const previous = this.#admitted.get(id);
-    // This may be a late request of a process that has exited, which must not displace its successor.
+    // If the candidate is an ancestor of the admitted incarnation, this may be a late request of a process that has exited. It must
+    // prove that it runs before it displaces its successor.
     const mustRespond = previous?.ancestors.includes(candidate.token) === true;
     if (!hasMoved && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
 
@@ -150,7 +162,8 @@ export class IncarnationGuard implements PeerGuard {
   #admitUnlessOutdated(id: bigint, candidate: Process): void {
     assert(!this.#refused.has(candidate.token), "a refused incarnation is never admitted");
 
-    // The known incarnation may have changed during the check. The next request is then refused.
+    // The known incarnation may have changed during the check. If the candidate is outdated now, do not admit it; its next request is
+    // refused.
     const known = this.#known.get(formatId(id));
     if (known !== undefined && isOutdated(candidate, known)) return;
 

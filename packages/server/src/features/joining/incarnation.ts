@@ -12,7 +12,7 @@ import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
 export interface Incarnation {
-  /** The sequence number of the run, which grows by one with each start. */
+  /** The sequence number of the incarnation, which grows by one with each start of the member. */
   readonly count: number;
   readonly token: string;
   /** The tokens of the previous runs, newest first. */
@@ -24,13 +24,16 @@ export interface IncarnationRecord {
   readonly own: Incarnation | undefined;
   /** The newest known incarnation of each peer, by member ID. */
   readonly peers: ReadonlyMap<string, Incarnation>;
-  /** The IDs of other clusters whose claim on this member an operator has overruled. */
+  /** The IDs of other clusters that list this server as their member, and that an operator has decided to ignore. */
   readonly ignoredClusters: readonly string[];
 }
 
 const ancestorsMax = 15;
 
-/** Returns the incarnation of the next start. With `supersedes`, or without `previous`, it makes all earlier incarnations outdated. */
+/**
+ * Returns the incarnation for the next start. If `supersedes` is true or there is no `previous`, the result makes all earlier
+ * incarnations outdated.
+ */
 export function nextIncarnation(
   { clock, random }: Pick<MemberPorts, "clock" | "random">,
   { previous, supersedes }: { readonly previous: Incarnation | undefined; readonly supersedes: boolean },
@@ -48,8 +51,8 @@ export function nextIncarnation(
 }
 
 /**
- * Returns whether `candidate` has certainly missed the run `known`. A candidate that is too many runs ahead to compare is not
- * outdated.
+ * Returns whether the incarnation `candidate` certainly does not descend from `known`, and so has missed that run. A candidate
+ * that is too many runs ahead to compare is not outdated.
  */
 export function isOutdated(candidate: Incarnation, known: Incarnation): boolean {
   if (candidate.count < known.count) return true;

@@ -1,14 +1,15 @@
 /**
- * `member/join.json`: the ID that a new member has chosen and, later, its cluster. Each is durable before any peer learns of it, so
- * an interrupted join or bootstrap resumes.
+ * `member/join.json` stores the ID that a new member has chosen and, later, its cluster. Each is durable before any peer learns of
+ * it, so that an interrupted join or bootstrap can resume.
  *
- * Invariant: an ID is used with at most one WAL. A member that lost its WAL has forgotten its votes and acknowledged entries.
+ * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and acknowledged
+ * entries.
  */
 import { type MemberOptions, memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { decodeParticipant, decodePlacement, fieldsOf, type Participant, type Placement } from "./protocol.ts";
 
-/** The progress of a member's first start. */
+/** The stored progress of a member's first start: its chosen identity and, once decided, the cluster that it bootstraps or joins. */
 export interface JoinIntent {
   readonly self: Participant;
   readonly placement?: Placement | undefined;
@@ -16,7 +17,10 @@ export interface JoinIntent {
   readonly hasWal?: boolean;
 }
 
-/** Returns the stored intent, or undefined if there is none or it is malformed. A new ID is always safe. */
+/**
+ * Returns the stored join intent, or undefined if there is none or it is malformed. The caller then picks a new member ID, which
+ * is always safe.
+ */
 export async function readIntent(disk: Disk, options: MemberOptions): Promise<JoinIntent | undefined> {
   const fields = fieldsOf((await readTextFile(disk, pathOf(options))) ?? "");
   const self = decodeParticipant(fields["self"]);

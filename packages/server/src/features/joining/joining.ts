@@ -1,6 +1,7 @@
 /**
- * Starts a Raft member, with `--join` and a scheduled quorum recovery if there are any, and serves the peer routes of joining from
- * before its start until it stops. A member without `--join` never changes the membership, but has the same guards.
+ * Starts a Raft member, applying `--join` and a scheduled quorum recovery if either is present. Serves the peer routes for joining
+ * from before the member starts until it stops. A member without `--join` never changes the membership, but has the same peer
+ * guards.
  */
 
 import { LogMismatchError } from "@etcd-ts/raft";
@@ -68,11 +69,11 @@ import { Registrar } from "./registrar.ts";
 import { readTermSamples } from "./term-samples.ts";
 import { Waiting } from "./waiting.ts";
 
-/** The settings of a member, with those of joining. */
+/** `MemberOptions`, extended with the settings for joining a cluster. */
 export interface JoiningOptions extends MemberOptions {
   readonly join: JoinConfig | undefined;
   readonly peerAuth: PeerAuthConfig;
-  /** The data directory as printed commands name it, so that they work in any working directory. Default: `dataDir`. */
+  /** The absolute path of the data directory, used in printed commands so that they work in any working directory. Default: `dataDir`. */
   readonly absoluteDataDir?: string;
 }
 
@@ -82,7 +83,10 @@ type StartMember<Ports, Started> = (
   callbacks: MemberCallbacks,
 ) => Promise<Started>;
 
-/** Timeout of the status requests before a restart, which must not depend on the peers being up. */
+/**
+ * Timeout of the status requests that are sent to peers before a restart. It is short because a restart must not depend on the
+ * peers being up.
+ */
 const restartCheckMs = 2_000;
 
 /** Thrown to abort a start if the data directory belongs to no current member. */
@@ -109,9 +113,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly #auth: PeerAuth;
   readonly #callers: Callers;
   readonly #identity: IdentityCheck;
-  /** The client for the checks that delay a start. */
+  /** A peer client with a short timeout, for the checks that delay a start. */
   readonly #quickClient: PeerClient;
-  /** Actions taken before there was a member and an audit log. */
+  /** The automatic actions that were taken before the member and its audit log existed. `run` records them. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
   #firstStart: FirstStart | undefined;
   #intent: JoinIntent | undefined;
@@ -189,7 +193,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return member;
   }
 
-  /** Begins to accept joins and to watch the membership. Call it once the audit log observes the member. */
+  /** Starts to accept join requests and to watch the membership. Call it after the audit log has been attached to the member. */
   run(member: Member): void {
     assert(this.#running === undefined, "a server runs one member");
     assert(this.waiting.report === undefined, "a waiting server runs no member");
@@ -222,7 +226,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     });
   }
 
-  /** Stops the running member, so that the server starts it again and repeats the checks of a start. With a quarantine, it then waits. */
+  /**
+   * Stops the running member, so that the server starts it again and repeats the startup checks. If `quarantine` is given, the
+   * server then waits for an operator.
+   */
   restart(quarantine?: Quarantine): void {
     this.#end({ restarts: true, quarantine });
   }
@@ -278,12 +285,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
   }
 
-  /** Tries to start until the data is usable. Each further attempt follows an operator's decision, or has an empty directory. */
+  /** Repeats the start until the data directory is usable. Each retry follows an operator's decision, or starts with an empty directory. */
   async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
     const { disk } = this.#ports;
     const { dataDir } = this.#options;
 
-    // Forcing a new cluster counts as the operator's decision, so it does not wait in quarantine.
+    // Forcing a new cluster counts as the operator's decision, so in that case do not wait in quarantine.
     if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
 
     for (;;) {
@@ -294,14 +301,15 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
         else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
         else throw error;
 
-        // Fail the first start of a clone, so that the operator notices. The supervisor's next start waits instead.
+        // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits in quarantine
+        // instead.
         if (error instanceof QuarantineError && error.quarantine.code === "copy") throw new Error(error.message);
       }
       await this.#leaveQuarantine();
     }
   }
 
-  /** Waits for the operator's decision if the data is quarantined, and carries it out. */
+  /** If the data directory is quarantined, waits for the operator's decision and carries out that decision. */
   async #leaveQuarantine(): Promise<void> {
     const { dataDir, join } = this.#options;
     const decided = await awaitDecision(this.#ports, {
@@ -320,7 +328,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     await endQuarantine(this.#ports.disk, dataDir);
   }
 
-  /** Without a leader there is no cluster to join, and data that a recovery or a revert has left behind may be the best for a recovery. */
+  /**
+   * Returns the command to suggest to the operator of a quarantined member: normally `rejoin`. It is a dry run of `recover-quorum`
+   * if no peer is leader and the data was left behind by a recovery or a revert, because that data may be the best to recover
+   * from.
+   */
   async #nextStep({ code, loses }: Quarantine): ReturnType<DecisionWait["nextStep"]> {
     const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
     const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
@@ -369,7 +381,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       create: () => this.#create(join),
       opened: this.#opened.bind(this),
     };
-    // No Go member takes part in such a bootstrap, so the check of their initial data is not needed.
+    // Pass "existing" to skip the check of the peers' initial data. No Go member takes part in a bootstrap with --join, so that check
+    // is not needed.
     const joining = { ...options, initialClusterState: "existing" } as const;
     return this.#start({ ...this.#ports, openNetwork }, joining, { ...callbacks, planner });
   }
@@ -405,7 +418,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
     const isForced = this.#recovery.startOptions.forceNewCluster;
 
-    // After machines were replaced, `--join` may omit the survivor of a recovery. The members that it removed could elect a leader.
+    // Also ask the members that `--join` does not list whether this member was removed. After machines were replaced, `--join` may
+    // omit the survivor of a quorum recovery, and the members that the recovery removed could otherwise elect their own leader.
     if (this.#options.join !== undefined && this.#firstStart === undefined && !isForced) {
       const requester = { id: formatId(identity.memberId), clusterId: formatId(identity.clusterId) };
       const peerUrls = membership.members.flatMap((one) => (one.id === identity.memberId ? [] : one.peerUrls));
@@ -416,7 +430,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
   }
 
-  /** Returns the responses from this member's cluster, or throws if it was removed. Waits while a peer recovers the quorum. */
+  /**
+   * Asks the peers whether this member was removed, and throws if it was. Otherwise returns the responses from this member's
+   * cluster. Waits while a peer runs a quorum recovery.
+   */
   async #checkRemoval(
     requester: Required<Requester>,
     urls: readonly string[],
@@ -440,7 +457,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return own;
   }
 
-  /** Throws if the listed peers show that this member must not start on its data. */
+  /** Throws if the peers in `--join` show that this member must not start with its current data directory. */
   async #checkRestart(requester: Required<Requester>): Promise<void> {
     const own = await this.#checkRemoval(requester, this.#options.join?.urls ?? []);
 
@@ -458,7 +475,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
     const { name, advertisePeerUrls: peerUrls } = this.#options;
     const member = this.#running?.member;
-    // The ID is not known before the WAL is open, and no peer needs it.
+    // Report the placeholder ID "1": the real ID is not known before the WAL is open, and no peer needs it.
     if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
     const waiting = this.waiting.report;
     const empty = this.#firstStart?.status;

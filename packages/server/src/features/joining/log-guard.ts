@@ -1,14 +1,16 @@
 /**
- * Compares this member's log with those of its peers whenever they connect (ADR 0034). Raft trusts a voter to have every entry that it has
- * acknowledged. A reverted disk breaks that, and its member cannot know, but any peer that has those entries can show it.
+ * Compares this member's log with those of its peers whenever they connect (ADR 0034). Raft assumes that a voter has every entry
+ * that it has acknowledged. A reverted disk breaks that assumption. The affected member cannot detect this alone, but any peer
+ * that has those entries can reveal it.
  *
  * Invariants:
  * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
  * - A member that has just started lets a connected voter with a later log win, if that takes at most three election timeouts.
- * - A member stops, and keeps its data, if a peer has gone on with a history that lacks one of its committed entries.
- * - A member stops, and keeps its data, if it has entries from another leader of a term than its cluster has (`entry-samples.ts`).
+ * - A member stops, and keeps its data, if a peer has continued with a history that lacks one of the member's committed entries.
+ * - A member stops, and keeps its data, if its entries of a term come from a different leader than the cluster's
+ *   (`entry-samples.ts`).
  *
- * None of this costs an election: with intact disks, a candidate that lacks a committed entry cannot win anyway.
+ * These rules do not make any election fail: with intact disks, a candidate that lacks a committed entry cannot win anyway.
  */
 import { type Entry, type MemoryStorage, type Message, MessageType } from "@etcd-ts/raft";
 import type { Member, MessageFilter } from "../../member/index.ts";
@@ -40,7 +42,7 @@ import { TermSamples } from "./term-samples.ts";
 
 const header = "x-etcd-log";
 const samplesHeader = "x-etcd-log-samples";
-/** Present if the sender has a leader. */
+/** The peer header that is present if the sender has a leader. */
 const leaderHeader = "x-etcd-log-leader";
 
 /** How many election timeouts a starting member waits for voters that have neither connected nor refused a connection. */
@@ -52,16 +54,19 @@ const deferenceTimeouts = 3;
 export interface LogGuardParts {
   readonly member: Member;
   readonly raftLog: MemoryStorage;
-  /** Whether the member has got its ID in this start, and so cannot have forgotten anything. */
+  /** Whether the member got its ID during this start, and so cannot have lost any votes or entries. */
   readonly isNew: boolean;
-  /** The stored samples, as `readTermSamples` has returned them. */
+  /** The text of the stored term samples, as returned by `readTermSamples`. */
   readonly storedSamples: string;
   quarantine(quarantine: Quarantine): void;
 }
 
 /** The part of a peer's log that matters for elections. */
 interface PeerLog {
-  /** The end of the peer's log when it first connected. It includes every entry that this member acknowledged to it before starting. */
+  /**
+   * The end of the peer's log when the peer first connected. It includes every entry that this member acknowledged to that peer
+   * before this member's current start.
+   */
   readonly firstEnd: Position;
   readonly commit: Position;
 }
@@ -74,7 +79,10 @@ export class LogGuard implements PeerGuard, MessageFilter {
   readonly #gone = new Set<bigint>();
   readonly #listensUntilMs: number;
   #defersUntilMs: number | undefined;
-  /** The last log index at a forced start, or else 0. Until it is applied, peers get no log summary, as the generation is stale. */
+  /**
+   * The last log index at the time of a forced start; 0 after a normal start. Until that index is applied, peers get no log
+   * summary, because this member's generation is not up to date yet.
+   */
   readonly #forcedIndex: number;
   #commit: Position;
   #termStarts: readonly Position[];
@@ -121,7 +129,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return this.#checkHistory(peerId, summary) ?? this.#checkSamples(peerId, summary, headers);
   }
 
-  /** Returns whether Raft may receive a message. A candidate repeats an election whose messages were dropped. */
+  /** Returns whether Raft may receive a message. Dropping election messages is safe, because the candidate then starts another election. */
   admits(message: Message): boolean {
     const { type } = message;
     if (type === MessageType.vote || type === MessageType.preVote)
@@ -149,7 +157,7 @@ export class LogGuard implements PeerGuard, MessageFilter {
     const nowMs = member.ports.clock.nowMs();
     if (this.#isListening()) return false;
 
-    // Raft itself refuses a candidate that is behind this member.
+    // Let the request pass if the candidate's log is behind this member's, because Raft itself refuses such a candidate.
     if (isBehind(candidate, this.#end())) return true;
 
     const peers = [...this.#peers].filter(([id]) => membership.member(id) !== undefined);
@@ -159,7 +167,8 @@ export class LogGuard implements PeerGuard, MessageFilter {
       return false;
     }
 
-    // After a power cut, a peer may not know that its last entries were committed.
+    // Wait for a connected voter with a later log to win, because after a power loss a peer may not know that its last entries were
+    // committed.
     const canWin = (id: bigint) =>
       membership.member(id)?.isLearner === false && member.cluster.connectionOf(id).isConnected;
     if (!peers.some(([id, { firstEnd }]) => isBehind(candidate, firstEnd) && canWin(id))) return true;
@@ -168,7 +177,10 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return nowMs >= this.#defersUntilMs;
   }
 
-  /** Quarantines this member and returns a refusal if the peer has committed conflicting entries, and its last commit has a later term. */
+  /**
+   * If the peer has committed conflicting entries and its last commit has a later term than this member's, quarantines this member
+   * and returns the reason for refusing the peer.
+   */
   #checkHistory(peerId: bigint, summary: LogSummary): string | undefined {
     const own = this.#commit;
     const conflict = summary.commit.term > own.term ? findConflict(summary, own) : undefined;
@@ -181,7 +193,10 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return "the two members have committed different entries";
   }
 
-  /** Of two members with entries from different leaders of one term, the one without a leader stops, or else the one with fewer commits. */
+  /**
+   * Checks whether this member and the peer have entries from different leaders of one term. If so, the member without a leader
+   * must stop, or else the one with fewer committed entries.
+   */
   #checkSamples(peerId: bigint, summary: LogSummary, headers: LinkHeaders): string | undefined {
     const { member, raftLog } = this.#parts;
     const isForeign = (sample: EntrySample) =>
@@ -196,13 +211,16 @@ export class LogGuard implements PeerGuard, MessageFilter {
     return "the two members have entries from different leaders of one term";
   }
 
-  /** Returns false, and stops the member, if an append of its leader repeats a position of its log with another request. */
+  /**
+   * Returns false, and stops the member, if an append from the leader has an entry with the same index and term as a local entry,
+   * but different content.
+   */
   #agreesWith({ from, term, index, entries }: Message): boolean {
     const { member, raftLog } = this.#parts;
     const overlap = raftLog.lastIndex() - index;
     if (overlap <= 0) return true;
 
-    // Raft itself ignores an earlier leader, and decides between two that run in one term.
+    // Skip the comparison for a leader of an earlier term, or a second leader of the current term: Raft itself handles both cases.
     const isRival = term === member.term && member.leaderId !== 0n && member.leaderId !== from;
     if (term < member.term || isRival) return true;
 

@@ -11,7 +11,7 @@ export interface Position {
   readonly term: number;
 }
 
-/** The end of a log, and samples of its committed part. */
+/** A summary of a Raft log: its end, its commit position, and the first position of each recent term. */
 export interface LogSummary {
   readonly end: Position;
   /** The last entry that is known to be committed. */
@@ -28,7 +28,10 @@ export function isBehind(left: Position, right: Position): boolean {
   return left.term === right.term ? left.index < right.index : left.term < right.term;
 }
 
-/** Returns a committed entry of `summary` that cannot be in one log with `position`, because terms never decrease along a log. */
+/**
+ * Returns a committed entry of `summary` that cannot be in the same log as `position`, because terms never decrease along a log.
+ * Returns undefined if there is none.
+ */
 export function findConflict(summary: LogSummary, position: Position): Position | undefined {
   return [...summary.termStarts, summary.commit].findLast(({ index, term }) =>
     term > position.term ? index <= position.index : term < position.term && index >= position.index,

@@ -1,4 +1,4 @@
-/** A running member's response to a status request. */
+/** Builds a running member's response to `POST /cluster/status`. */
 import { confirmLeadership, type Member } from "../../member/index.ts";
 import { formatId, formatLineage, parseId } from "../../state/membership/index.ts";
 import { clusterNameOf } from "./cluster-name.ts";
@@ -16,7 +16,8 @@ export async function memberStatus(
   const id = parseId(decodeId(fields["id"]) ?? "0")!;
   const requester = membership.member(id);
   const clusterId = formatId(member.clusterId);
-  // A member gets a WAL only after it was added. If the leader does not know it, a quorum recovery has discarded that entry.
+  // A member gets a WAL only after it was added. So if the leader does not know a requester that has one, a quorum recovery has
+  // discarded the entry that added it.
   const isForgotten = isLeader && requester === undefined && fields["clusterId"] === clusterId;
 
   return statusOf({

@@ -1,6 +1,7 @@
 /**
- * Keeps a running member with `--join` attached to its cluster. It replaces the member's peer URLs in the member list when they have
- * changed, and asks the listed peers for help while it is a learner or has no leader. Otherwise it sends no requests.
+ * Keeps a running member with `--join` attached to its cluster. It updates the member's peer URLs in the member list when they
+ * have changed, and asks the peers in `--join` for their status while the member is a learner or has no leader. Otherwise it sends
+ * no requests.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -23,12 +24,12 @@ export interface WatchOptions {
   onCopy(evidence: string): void;
 }
 
-/** Runs until the member stops, or finds that it was removed. */
+/** Keeps the member attached to its cluster and its peer URLs up to date, until the member stops or learns that it was removed. */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
   const { clock, log } = member.ports;
   const update = new UrlUpdate(member, options);
   let moved: ReadonlyMember[] = [];
-  // Every change of the member list resets the URLs that the network dials.
+  // Add the URLs of moved peers again, because every change of the member list resets the URLs that the network dials.
   member.events.membersChanged.subscribe(() => {
     moved = dialMoved(member, options.network, moved);
   });
@@ -68,8 +69,8 @@ async function consultPeers(member: Member, { urls, client }: WatchOptions): Pro
 }
 
 /**
- * Dials peers also at advertised URLs that the member list lacks, and returns those peers. If a majority has moved, no update can
- * commit unless those URLs are dialled.
+ * For each peer that advertises other URLs than the member list has, makes the network dial the advertised URLs too. Returns those
+ * peers. If a majority has moved, no update of the member list can commit unless those URLs are dialled.
  */
 function dialMoved({ membership }: Member, network: PeerNetwork, peers: readonly ReadonlyMember[]): ReadonlyMember[] {
   const recordedOf = (id: bigint) => membership.member(id)?.peerUrls ?? [];
@@ -95,7 +96,10 @@ class UrlUpdate {
     this.#options = options;
   }
 
-  /** Tries once to update the URLs, and logs a failure unless it repeats the last. `leader` is the leader's status, if it sent one. */
+  /**
+   * Tries once to update the peer URLs in the member list. Logs a failure unless it is the same as the last one. `leader` is the
+   * leader's status, if the leader responded.
+   */
   async attempt(leader: PeerStatus | undefined): Promise<void> {
     const member = this.#member;
     const recorded = await this.#recordedUrls(leader);
@@ -119,7 +123,7 @@ class UrlUpdate {
     return (await catchUp(member)) === undefined ? member.membership.member(member.memberId)?.peerUrls : undefined;
   }
 
-  /** Proposes the advertised URLs. Returns the problem, if there is one. */
+  /** Proposes to register this member's advertised peer URLs. Returns an error message if they cannot be registered. */
   async #propose(recorded: readonly string[]): Promise<string | undefined> {
     const member = this.#member;
     const own = { id: formatId(member.memberId), peerUrls: member.options.advertisePeerUrls };
@@ -134,7 +138,8 @@ class UrlUpdate {
     if (!responses.some(({ url, status }) => own.peerUrls.includes(url) && status?.self?.id === own.id))
       return `${own.peerUrls.join(",")} does not lead to this member: check --initial-advertise-peer-urls`;
 
-    // Members that have exchanged addresses wait for each other's URLs, so each releases its old ones first.
+    // Two members that have swapped addresses would each wait for the other's peer URLs. To break the deadlock, each first releases
+    // its old URLs by registering a placeholder.
     const holder = member.membership.members.find(
       ({ id, peerUrls }) => id !== member.memberId && peerUrls.some((url) => own.peerUrls.includes(url)),
     );

@@ -25,8 +25,9 @@ export function isCopyOf({ self }: PeerStatus, own: { id: string; peerUrls: read
 }
 
 /**
- * Rejects with a `QuarantineError` if the member still runs at its old address. Waits while its old peers run and `--join` leads to
- * none of them, which is what a cloned cluster sees when this member's original happens to be down.
+ * Checks a member that starts at a new address. Rejects with a `QuarantineError` if the member is still running at its old
+ * address. Waits while its old peers are running and `--join` leads to none of them, because that is what a member of a cloned
+ * cluster sees when its original happens to be down.
  */
 export async function checkMove(
   { client, clock, waiting }: { readonly client: PeerClient; readonly clock: Clock; readonly waiting: Waiting },

@@ -1,6 +1,6 @@
 /**
- * Sets the data of a removed member aside, so that it can join as a new one. Nothing is deleted. The `member` directory is renamed
- * to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been renamed too.
+ * Renames the data of a removed member, so that the server can join as a new member. Nothing is deleted. The `member` directory is
+ * renamed to `removing-…`, and then to `removed-…` once the files in a separate WAL directory have been renamed too.
  */
 import { type MemberOptions, memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
@@ -37,7 +37,7 @@ export async function finishSettingAside(disk: Disk, { dataDir, walDir }: Member
   await disk.syncDirectory(dataDir);
 }
 
-/** Returns whether the data directory holds data that was set aside. */
+/** Returns whether the data directory holds the renamed data of a removed member. */
 export async function hasOldData(disk: Disk, dataDir: string): Promise<boolean> {
   return (await namesIn(disk, dataDir)).some((name) => name.startsWith(removed));
 }

@@ -15,7 +15,7 @@ import {
 } from "../../state/membership/index.ts";
 import { decodeWaitingReport, type WaitingReport } from "./waiting.ts";
 
-/** The paths of the two requests. */
+/** The paths of the status request and the join request on the peer port. */
 export const joinPaths = { status: "/cluster/status", join: "/cluster/join" } as const;
 
 /** A member, or a process that wants to become one. */
@@ -39,10 +39,16 @@ const states = ["empty", "removed", "recovering", "waiting", "member"] as const;
 
 /** The response to a status request. Fields that do not apply to the state are empty. */
 export interface PeerStatus {
-  /** The responder's state. `removed` is like `empty`, but with old data set aside. `recovering` means a quorum recovery. */
+  /**
+   * The responder's state. `removed` is like `empty`, but the data of a removed member is still in the directory. `recovering`
+   * means that a quorum recovery is in progress.
+   */
   readonly state: (typeof states)[number];
   readonly self: Participant | undefined;
-  /** Why the responder waits for an operator, if it does. If it also has data, `state` is `waiting`. */
+  /**
+   * The reason why the responder is waiting for an operator; undefined if it is not. If it is waiting and has data, `state` is
+   * `waiting`.
+   */
   readonly waiting: WaitingReport | undefined;
   readonly bootstrapExpect: number;
   /** The sorted IDs of the responder and the peers in its `--join` list, if all of them had no data when it last asked. */
@@ -61,14 +67,14 @@ export interface PeerStatus {
   readonly leaderUrls: readonly string[];
   /** The requester's peer URLs in the member list. */
   readonly requesterUrls: readonly string[];
-  /** Whether the requester's ID has served clients. */
+  /** Whether a member with the requester's ID has ever served clients. */
   readonly hasRequesterServed: boolean;
   /** Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that added it. */
   readonly isRequesterRemoved: boolean;
   readonly removalCause: RemovalCause | undefined;
 }
 
-/** A listed URL and its status, or the reason why there is none. */
+/** The status that a peer URL returned, or the error that prevented it. */
 export interface StatusResponse {
   readonly url: string;
   readonly status?: PeerStatus;
@@ -160,7 +166,8 @@ async function requestAtAllAddresses(
   const reached = responses.filter(({ hasResponded }) => hasResponded);
   if (reached.length === 0) return responses.slice(0, 1);
 
-  // Report a silent address as a member that is down, unless the host name is one member's own, or its IP family is unused.
+  // Keep an address that did not respond, as a member that is down, unless the host name is one member's own or no address of that IP
+  // family responded.
   if (reached.some(({ status }) => status?.self?.peerUrls.includes(request.url))) return reached;
   return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }
@@ -231,7 +238,7 @@ export function decodeUrls(value: unknown): string[] | undefined {
   return urls?.ok ? urls.value.map(({ text }) => text) : undefined;
 }
 
-/** Returns a parsed JSON string; an empty one if the value is anything else. */
+/** Returns a parsed JSON value if it is a string, and "" otherwise. */
 export function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
@@ -246,7 +253,7 @@ export function objectOf(value: unknown): Record<string, unknown> {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** Returns the fields of a JSON object, or none if the input is anything else. */
+/** Parses JSON text and returns the object's fields. Returns an empty object if the input is not a JSON object. */
 export function fieldsOf(input: Uint8Array | string): Record<string, unknown> {
   try {
     return objectOf(JSON.parse(typeof input === "string" ? input : new TextDecoder().decode(input)));
@@ -270,7 +277,7 @@ export function participantOf({ id, name, peerUrls }: ReadonlyMember): Participa
   return { id: formatId(id), name, peerUrls };
 }
 
-/** Converts a participant to the entry of a voter that has not served yet. */
+/** Converts a `Participant` to the member list entry of a voter that has no client URLs yet. */
 export function memberOf({ id, name, peerUrls }: Participant): ReadonlyMember {
   return { id: parseId(id)!, name, peerUrls, clientUrls: [], isLearner: false };
 }

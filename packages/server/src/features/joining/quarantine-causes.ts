@@ -1,22 +1,22 @@
-/** The explanations for quarantines of a data directory whose identity is in doubt. */
+/** Builds the `Quarantine` records, with their explanations, for data directories whose identity is in doubt. */
 import type { LogMismatchError } from "@etcd-ts/raft";
 import type { RemovalCause } from "../../state/membership/index.ts";
 import type { JoinConfig } from "./first-start.ts";
 import type { Quarantine } from "./quarantine.ts";
 
-/** Returns the quarantine of a directory whose member runs elsewhere. */
+/** Returns the `Quarantine` record for a data directory that is a copy: its member is running elsewhere. */
 export function copyQuarantine(evidence: string): Quarantine {
   const reason = `${evidence}: this data directory is a copy, so delete it, or rejoin under another --name`;
   return { code: "copy", reason, loses: "", mayKeepData: true };
 }
 
-/** Returns the quarantine of a directory that has lost votes or entries. */
+/** Returns the `Quarantine` record for a data directory that was reverted to an older state, and so has lost votes or entries. */
 export function revertedQuarantine(evidence: string): Quarantine {
   const reason = `${evidence}: this data directory was reverted to an older state, for example from a disk snapshot`;
   return { code: "reverted", reason, loses: "", mayKeepData: true };
 }
 
-/** Returns the quarantine of a directory whose log contradicts the leader's. */
+/** Returns the `Quarantine` record for a data directory whose log contradicts the leader's. */
 export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarantine {
   if (kind === "lost")
     return {
@@ -27,7 +27,7 @@ export function mismatchQuarantine({ kind, message }: LogMismatchError): Quarant
   return divergedQuarantine(message);
 }
 
-/** Returns the quarantine of a directory with committed entries that its cluster has continued without. */
+/** Returns the `Quarantine` record for a data directory that has committed entries which the rest of its cluster has continued without. */
 export function divergedQuarantine(evidence: string): Quarantine {
   const reason =
     `the cluster has gone on without entries that this member has committed (${evidence}): another member has run on a reverted or ` +
@@ -35,7 +35,10 @@ export function divergedQuarantine(evidence: string): Quarantine {
   return { code: "diverged", reason, loses: "the acknowledged writes that only this member has" };
 }
 
-/** Returns the quarantine of a directory that forms a second cluster in place of a member of the first. */
+/**
+ * Returns the `Quarantine` record for a server that is a member of cluster `clusterId`, but whose data was restored or
+ * bootstrapped as a second cluster.
+ */
 export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string; readonly url: string }): Quarantine {
   return {
     code: "second-cluster",
@@ -48,7 +51,7 @@ export function rivalQuarantine({ clusterId, url }: { readonly clusterId: string
   };
 }
 
-/** Returns the quarantine of a removed member. After an automatic removal or a StatefulSet scale-down, `decision` is `rejoin`. */
+/** Returns the `Quarantine` record of a removed member. After an automatic removal or a StatefulSet scale-down, `decision` is `rejoin`. */
 export function removalQuarantine(cause: RemovalCause, { replicas }: JoinConfig): Quarantine {
   const how = { operator: "by an operator", leave: "by etcd leave", automatic: "automatically" }[cause];
   const mayReturn = cause === "automatic" || (cause === "leave" && replicas !== undefined);

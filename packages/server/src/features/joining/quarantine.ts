@@ -32,13 +32,16 @@ export class QuarantineError extends Error {
   }
 }
 
-/** The data directory whose decision a server waits for, and how it reports the wait. */
+/** The arguments of `awaitDecision`: the quarantined data directory, and how the server reports that it is waiting. */
 export interface DecisionWait {
   readonly dataDir: string;
   /** Whether the server has `--join`. */
   readonly canJoin: boolean;
   readonly waiting: Waiting;
-  /** Resolves with the command that the operator should run now, and what it loses. It is called at every poll. */
+  /**
+   * Resolves with the command that the operator should run now, and a description of the data that the command discards. It is
+   * called at every poll.
+   */
   nextStep(quarantine: Quarantine): Promise<Pick<WaitingReport, "command" | "loses">>;
 }
 
@@ -64,7 +67,8 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
 export async function writeQuarantine(disk: Disk, dataDir: string, quarantine: Quarantine): Promise<void> {
   await removeDecision(disk, dataDir);
 
-  // Write an accompanying decision first, so that a crash between the writes does not leave the member waiting.
+  // If the quarantine comes with a decision, write the decision first, so that a crash between the two writes does not leave the
+  // member waiting.
   const { decision, ...fields } = quarantine;
   if (decision !== undefined) await replaceTextFile(disk, { path: pathOf(dataDir, decision), text: "" });
   await replaceTextFile(disk, { path: pathOf(dataDir), text: `${JSON.stringify(fields)}\n` });
@@ -79,8 +83,8 @@ export async function endQuarantine(disk: Disk, dataDir: string): Promise<void> 
 }
 
 /**
- * Implements `etcdutl rejoin`, whether the server waits or is stopped. Returns the quarantine; rejects if it does
- * not allow the decision.
+ * Implements `etcdutl rejoin`, whether the server is waiting or stopped. Returns the `Quarantine` record. Rejects if the directory
+ * is not quarantined, or if the quarantine does not allow keeping the data.
  */
 export async function requestRejoin(
   disk: Disk,
@@ -104,7 +108,7 @@ export async function awaitDecision(
     const quarantine = await readQuarantine(disk, dataDir);
     const decision = quarantine?.decision;
 
-    // Without --join, an emptied member would bootstrap from its --initial-cluster.
+    // `rejoin` empties the member, so it needs --join. Otherwise the member would bootstrap again from its --initial-cluster.
     if (quarantine === undefined || decision === "keepData" || (decision === "rejoin" && canJoin)) {
       await waiting.clear();
       return quarantine;
@@ -131,7 +135,7 @@ async function removeDecision(disk: Disk, dataDir: string): Promise<void> {
   await disk.syncDirectory(memberPaths({ dataDir, walDir: undefined }).member);
 }
 
-/** Returns the path of the quarantine's file, or of the file of a decision. */
+/** Returns the path of the quarantine file or, with `decision`, of the file that records that decision. */
 function pathOf(dataDir: string, decision?: Quarantine["decision"]): string {
   const { member, quarantine } = memberPaths({ dataDir, walDir: undefined });
   return decision === undefined ? quarantine : `${member}/quarantine.${decision}`;

@@ -1,8 +1,8 @@
 /**
- * Decides whether a start forces a new cluster, on a recovery request or `--force-new-cluster` (ADR 0033).
+ * Decides whether a start forces a new cluster, because of a recovery request or `--force-new-cluster` (ADR 0033).
  *
- * Invariants: a request takes effect only on the state that it names, and no request outlives a start. A canceled recovery has not
- * changed the log, and the member starts as usual.
+ * Invariants: a request takes effect only on the state for which it was made, and no request remains after a start. A canceled
+ * recovery has not changed the log, and the member starts as usual.
  */
 import { assert } from "../../lib/assert.ts";
 import {
@@ -34,7 +34,7 @@ import type { StatusResponse } from "./protocol.ts";
 import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
 
-/** The time for which a survivor looks for peers that make its recovery needless or harmful. */
+/** How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or harmful. */
 const peerSearchMs = 3_000;
 
 /** The dependencies of `QuorumRecovery` during a member's start. */
@@ -66,7 +66,7 @@ export class QuorumRecovery {
     return { forceNewCluster: this.#obeysFlag || this.isRecovering, recovery: this.#terms };
   }
 
-  /** Checks the request or the flag, if there is one, and cancels the recovery unless it is safe. */
+  /** Checks a quorum recovery that a request file or a flag asks for, and cancels it unless it is safe. */
   async decide(): Promise<void> {
     const { ports, options } = this.#parts;
     const { disk } = ports;
@@ -74,11 +74,12 @@ export class QuorumRecovery {
     const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
     if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
 
-    // Another process on this directory may be carrying the recovery out.
+    // Wait for the directory lock, because another process on this directory may be carrying out the recovery.
     const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
     try {
       const request = await readRequest(disk, dataDir);
-      // Set before querying peers: of two members that recover at once, at least one then sees the other.
+      // Set `isRecovering` before querying the peers. If two members recover at the same time, at least one of them then sees the
+      // other.
       this.isRecovering = request !== undefined;
 
       const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
@@ -89,7 +90,10 @@ export class QuorumRecovery {
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
   }
 
-  /** Removes the recovery request after the member has started, and records the locations that a later recovery needs. */
+  /**
+   * Removes the recovery request after the member has started, and records the WAL directory and backup URL, which a later
+   * recovery needs.
+   */
   async finish(member: Member): Promise<void> {
     const { ports, options, record } = this.#parts;
     const { disk, backup } = ports;
@@ -105,13 +109,14 @@ export class QuorumRecovery {
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
     else if ((await disk.stat(path)) !== undefined) await disk.remove(path);
 
-    // Only warn: a member must start on a full disk, and `etcdutl recover-quorum` has flags for these locations.
+    // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover-quorum` has flags for these
+    // locations.
     await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url }).catch(
       (error: Error) => ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
     );
   }
 
-  /** Makes this an ordinary start, and removes the request. */
+  /** Cancels the recovery: removes the recovery request, so that the member starts normally. */
   async cancel(reason: string): Promise<void> {
     const { ports, options, record } = this.#parts;
     ports.log.error("canceled the quorum recovery", { reason });
@@ -124,7 +129,7 @@ export class QuorumRecovery {
     this.#unfenced = undefined;
   }
 
-  /** Returns why the request must be refused. Otherwise sets the `RecoveryTerms` and returns undefined. */
+  /** Returns the reason why the recovery request must be refused. If it is acceptable, sets the `RecoveryTerms` and returns undefined. */
   async #checkRequest(request: RecoveryRequest): Promise<string | undefined> {
     const { ports, options } = this.#parts;
     const survivor = await readSurvivor(ports, options);
@@ -145,11 +150,14 @@ export class QuorumRecovery {
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery, id));
   }
 
-  /** Returns why `--force-new-cluster` must be ignored, or undefined. Data on which this release has not run yet is not checked. */
+  /**
+   * Returns the reason why `--force-new-cluster` must be ignored, or undefined if it may take effect. A data directory on which
+   * this release has never run is not checked.
+   */
   async #checkFlag(): Promise<string | undefined> {
     const { ports, options } = this.#parts;
     const survivor = this.#obeysFlag ? await readSurvivor(ports, options) : undefined;
-    // The start of a removed member fails with the flag's own error.
+    // Do not cancel the recovery of a removed member here: its start fails with the usual error of --force-new-cluster.
     if (survivor === undefined || survivor.membership.isRemoved(survivor.memberId)) return undefined;
 
     const hasMoved = this.#hasMoved(survivor);
@@ -161,8 +169,9 @@ export class QuorumRecovery {
   }
 
   /**
-   * Returns whether to ignore a `--force-new-cluster` that the last start had too. Applying it again would only remove the members
-   * added since. The flag is obeyed again only if none of them has ever served, which is how supervisors undo a failed `member add`.
+   * Returns whether to ignore `--force-new-cluster` when the previous start had that flag too. Applying it again would only remove
+   * the members added since. The flag takes effect again only if none of those members has ever served, which is how supervisors
+   * undo a failed `member add`.
    */
   async #isLeftOver(survivor: Survivor): Promise<boolean> {
     const { ports, options } = this.#parts;
@@ -182,7 +191,8 @@ export class QuorumRecovery {
     const skipsPeers = hasMoved || request?.acceptsLoss === true;
     const peers = skipsPeers ? [] : await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs });
 
-    // A copy at another address becomes a cluster of its own, whatever the original's members do.
+    // Do not ask the peers if the data has moved: a copy at another address becomes a separate cluster, whatever the original's
+    // members do.
     const urls = hasMoved ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
     for (const { url, status } of await survey(urls)) {
       const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
@@ -212,7 +222,10 @@ export class QuorumRecovery {
   }
 }
 
-/** Returns whether a crash has interrupted the recovery to this generation after its first write, and before a member has joined. */
+/**
+ * Returns whether a crash interrupted the quorum recovery that began generation `id`, after the recovery's first write and before
+ * any other member joined.
+ */
 function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
   const current = membership.generations.at(-1);
   return current?.id === id && (commit <= current.index || membership.members.length === 1);

@@ -1,6 +1,7 @@
 /**
- * `POST /cluster/recovery`: a survivor sends its last log position, and a peer reports whether it has a client write beyond
- * it. The request changes nothing. A member responds as soon as its WAL is open, even while its own start waits for the survivor.
+ * `POST /cluster/recovery`: the survivor (the member on which a quorum recovery runs) sends its last log position, and a peer
+ * reports whether it has a client write beyond that position. The request changes nothing. A peer responds as soon as its WAL is
+ * open, even while its own startup is waiting for the survivor.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs, within } from "../../lib/wait.ts";
@@ -10,19 +11,22 @@ import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { Survivor } from "../recovery/index.ts";
 import { fieldsOf, joinStatuses, json, jsonResponse } from "./protocol.ts";
 
-/** The path of the request on the peer port. */
+/** The path on the peer port of the request that precedes a quorum recovery. */
 export const recoveryPath = "/cluster/recovery";
 
 const pollMs = 500;
 const requestMs = 2_000;
 
-/** A member of the survivor's cluster that has responded. */
+/** A member of the cluster that has responded to the survivor of a quorum recovery. */
 export interface RecoveryPeer {
   readonly member: ReadonlyMember;
   readonly hasMore: boolean;
 }
 
-/** Responds to a survivor. `own` is undefined while this member's WAL is not open. */
+/**
+ * Responds to the request of a survivor (the member on which a quorum recovery runs). `own` is undefined while this member's WAL
+ * is not open.
+ */
 export function respondToSurvivor(
   body: Uint8Array,
   own: (Omit<OwnHistory, "membership"> & { readonly identity: Identity }) | undefined,
@@ -32,7 +36,8 @@ export function respondToSurvivor(
     return jsonResponse(joinStatuses.malformed, { error: "the request needs an index, a term and a commit index" });
   if (own === undefined) return jsonResponse(joinStatuses.retry, { error: "the member is starting" });
 
-  // Logs are ordered as in an election. Otherwise two survivors with different last entries would each defer to the other.
+  // Compare the logs as a Raft election does, by term and then by index. Otherwise two survivors with different last entries would
+  // each defer to the other.
   const lastIndex = own.raftLog.lastIndex();
   const lastTerm = own.raftLog.term(lastIndex);
   assert(typeof lastTerm === "number", "a log knows the term of its last entry");
@@ -46,7 +51,10 @@ function isIndex(value: unknown): value is number {
   return Number.isSafeInteger(value) && (value as number) >= 0;
 }
 
-/** Returns the other members that respond within `timeoutMs`, which leaves time for those that start together with the survivor. */
+/**
+ * Returns the other members that respond within `timeoutMs`. The wait gives members that start at the same time as the survivor a
+ * chance to respond.
+ */
 export async function findRecoveryPeers(
   { peerClient, clock }: Pick<MemberPorts, "peerClient" | "clock">,
   { survivor, timeoutMs }: { readonly survivor: Survivor; readonly timeoutMs: number },

@@ -1,8 +1,9 @@
 /**
- * The leader's side of a join: adds the new member as a learner, after removing the member that it replaces, if that one is gone.
+ * The leader's side of a join: adds the new member as a learner. If the new member replaces one that is no longer running, that
+ * member is removed first.
  *
- * Neither step can lose a quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed this
- * leader. Requests run one at a time, each on the committed member list.
+ * Neither step can lose the quorum. A learner does not vote, and a member is removed only after a quorum without it has confirmed
+ * this leader. Requests run one at a time, each on the committed member list.
  */
 
 import { assert } from "../../lib/assert.ts";
@@ -98,7 +99,7 @@ export class Registrar {
     return Promise.all(urls.map((url) => requestStatus(this.#client, { url, requester: {} })));
   }
 
-  /** Returns a problem unless the joiner is reachable at its URLs. An unreachable learner would block all later joins. */
+  /** Returns an error message unless the joiner is reachable at its peer URLs. An unreachable learner would block all later joins. */
   async #checkUrls({ id, peerUrls }: Participant): Promise<string | undefined> {
     const advice = "check --initial-advertise-peer-urls";
     const responses = await this.#ask(peerUrls);
@@ -108,7 +109,10 @@ export class Registrar {
     return `the leader cannot reach ${responses[0]!.url} (${responses[0]!.error}): ${advice}`;
   }
 
-  /** Returns another member with the joiner's name or one of its URLs, unless the joiner is registered already. */
+  /**
+   * Returns the existing member that the joiner replaces: one with the joiner's name or one of its peer URLs. Returns undefined if
+   * the joiner's own ID is already registered or removed.
+   */
   #formerSelf(joiner: Participant): ReadonlyMember | undefined {
     const { membership } = this.#member;
     const { id } = memberOf(joiner);
@@ -120,7 +124,10 @@ export class Registrar {
     return membership.members.find(({ name }) => name === joiner.name) ?? atUrl;
   }
 
-  /** Removes the member that the joiner replaces, if it is gone. Otherwise returns the response that ends the request. */
+  /**
+   * Removes the member that the joiner replaces, if that member is no longer running. Otherwise returns the error response for the
+   * join request.
+   */
   async #replace(
     former: ReadonlyMember,
     { joiner, responses }: { readonly joiner: Participant; readonly responses: readonly StatusResponse[] },
@@ -151,7 +158,10 @@ export class Registrar {
     return this.#formerSelf(joiner) && retry("another member has the same name or peer URL");
   }
 
-  /** Removes one learner that has been unreachable for `goneAfterMs`, to free its slot. With `--join`, it rejoins when it returns. */
+  /**
+   * Removes one learner that has been unreachable for `goneAfterMs`, to free its slot. If that learner runs with `--join`, it
+   * rejoins when it comes back.
+   */
   async #removeDeadLearner(learners: readonly ReadonlyMember[], joiner: Participant): Promise<void> {
     const { cluster } = this.#member;
 
@@ -166,7 +176,7 @@ export class Registrar {
     }
   }
 
-  /** Records that a member is unreachable now, and returns for how long it has been. */
+  /** Records that a member is unreachable at this moment, and returns for how many milliseconds it has been unreachable. */
   #unreachableMs(id: bigint): number {
     const nowMs = this.#member.ports.clock.nowMs();
     for (const [other, { lastMs }] of this.#unreachable)

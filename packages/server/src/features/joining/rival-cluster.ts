@@ -1,8 +1,9 @@
 /**
  * Detects that this server's data belongs to a duplicate cluster, and finds the cluster that the server should be part of.
  *
- * A call from another cluster proves little, because addresses are reused. That cluster must also list every voter of this one, by
- * name and URL. And it must have a quorum, or a leftover member could stop the cluster that was restored to replace it.
+ * An incoming connection from another cluster proves little, because addresses are reused. The other cluster must also list every
+ * voter of the local cluster, by name and URL. And it must have a quorum; otherwise a leftover member could stop the cluster that
+ * was restored to replace its own.
  */
 
 import type { PeerClient } from "../../ports/index.ts";
@@ -13,7 +14,7 @@ import { type Participant, surveyPeers } from "./protocol.ts";
 export interface RivalSearch {
   readonly urls: readonly string[];
   readonly voters: readonly Omit<Participant, "id">[];
-  /** The ID of this server's cluster, and those that an operator has overruled. */
+  /** The cluster IDs that never count as rivals: that of this server's own cluster, and those that an operator has decided to ignore. */
   readonly ignoredIds: readonly string[];
   /** Whether this server bootstrapped alone from an empty disk. If so, another cluster is a rival even if it has no quorum. */
   readonly isLoneBootstrap: boolean;

@@ -1,6 +1,7 @@
 /**
- * The samples of a member's recent terms (`entry-samples.ts`). They are kept in `member/term-samples`, because a restarted member's log
- * begins at its last snapshot. Without the file, the member only detects less, so a failed write is not an error.
+ * The samples of a member's recent terms (`entry-samples.ts`). They are stored in `member/term-samples`, because a restarted
+ * member's log begins at its last snapshot. Without the file, the member only detects fewer conflicts, so a failed write is not an
+ * error.
  */
 import type { Entry, MemoryStorage } from "@etcd-ts/raft";
 import { type Member, type MemberOptions, memberPaths } from "../../member/index.ts";
@@ -8,12 +9,12 @@ import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports
 import { type EntrySample, formatSamples, parseSamples, sampleOf, samplesMax, samplesUpTo } from "./entry-samples.ts";
 import type { Position } from "./log-summary.ts";
 
-/** The state of a starting member from which its samples are rebuilt. */
+/** The state of a starting member from which the samples of its log's terms are rebuilt. */
 export interface SampledLog {
   readonly raftLog: MemoryStorage;
   /** The last entry that is known to be committed. */
   readonly commit: Position;
-  /** The stored samples, as `readTermSamples` has returned them. */
+  /** The text of the stored samples, as returned by `readTermSamples`. */
   readonly stored: string;
 }
 
@@ -36,7 +37,8 @@ export class TermSamples {
     this.#last = commit;
     this.#storedText = stored;
 
-    // Where the log still has an entry, it decides: a forced start may have replaced an entry whose commit was not durable.
+    // Use the stored samples only for compacted entries, and prefer the log otherwise: a forced start may have replaced an entry whose
+    // commit was not durable.
     const compacted = parseSamples(stored).filter(({ index }) => index < raftLog.firstIndex());
     const isNeeded = ({ term, isFirst }: EntrySample) =>
       isFirst === true || compacted.filter((one) => one.term === term).length < 2;
@@ -44,7 +46,7 @@ export class TermSamples {
     this.#save();
   }
 
-  /** Samples the next applied entries, if they begin a term. */
+  /** Receives newly applied entries, and samples any that are among the first two of their term. */
   follow(entries: readonly Entry[]): void {
     const last = entries.at(-1);
     if (last === undefined || last.index <= this.#last.index) return;

@@ -9,13 +9,13 @@ export interface WaitingReport {
   /** A stable name for the cause, such as `copy`. */
   readonly code: string;
   readonly reason: string;
-  /** A command to run on the member's host. Empty if `reason` asks for other flags instead. */
+  /** The command that the operator should run on the member's host. Empty if `reason` asks to change the flags instead. */
   readonly command: string;
-  /** The data that the command discards; empty if there is none. */
+  /** A description of the data that the suggested command discards; empty if it discards none. */
   readonly loses: string;
 }
 
-/** Publishes the waiting state of one server: in its log, and through `report` to peers and probes. */
+/** Publishes why a server is waiting: in its log, and through `report` to peers and health probes. */
 export class Waiting {
   /** Called when a wait begins or ends. The server then opens or closes the listeners that serve `waitingPage`. */
   onChanged: (isWaiting: boolean) => Promise<void> = async () => {};
@@ -26,7 +26,7 @@ export class Waiting {
     this.#log = log;
   }
 
-  /** The current report; undefined unless the server waits. */
+  /** The report on why the server is waiting; undefined if it is not waiting. */
   get report(): WaitingReport | undefined {
     return this.#report;
   }

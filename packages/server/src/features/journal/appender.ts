@@ -34,14 +34,14 @@ export interface AppenderParts {
   readonly clock: Clock;
   readonly openDigest: OpenDigest;
   readonly clusterId: bigint;
-  /** A random ID of this process. */
+  /** A random ID that identifies this process as the writer of a batch. */
   readonly writer: bigint;
   readonly giveUpMs: number;
   /** Returns the last index that this server has read. */
   readIndex(): number;
   /** Returns the identity of the database instance in which this server last verified its history. */
   origin(): JournalOrigin | undefined;
-  /** Returns whether the next batch must send a hint to the other servers. */
+  /** Returns whether the next batch must send a change hint to the other servers. */
   sendsHint(): boolean;
   /** Called when an append has ended. `batch` is set if this attempt stored it; otherwise the caller must read the journal. */
   onAppended(batch: (StoredBatch & { readonly digest: Uint8Array }) | undefined, tookMs: number): void;
@@ -94,7 +94,10 @@ export class Appender {
     return true;
   }
 
-  /** Tries to begin a term, in a batch of its own ahead of the queue. Replaces a claim that has not been sent. */
+  /**
+   * Tries to begin a new term, in a separate batch that is sent ahead of the queued records. Replaces an earlier claim that has
+   * not been sent yet.
+   */
   claim(term: JournalTerm): void {
     this.#claim = term;
     this.#schedule();
@@ -106,7 +109,7 @@ export class Appender {
     this.#schedule();
   }
 
-  /** Stops permanently. A batch in flight may still be committed. */
+  /** Stops the appender permanently. A batch in flight may still be committed. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -133,7 +136,7 @@ export class Appender {
       .then((result) => {
         if (this.#isStopped) return;
         if (result !== "refused") onOutcome(result !== "unknown");
-        // The database works on the next batch while this one is applied.
+        // Send the next batch first, so that the database works on it while this one is applied.
         this.#sendNext();
         const { data, digest } = batch.request;
         onAppended(typeof result === "object" ? { ...result, data, digest } : undefined, clock.nowMs() - startedMs);
@@ -169,7 +172,10 @@ export class Appender {
     return { entryCount: records.length, data, digest: sha256(openDigest, data) };
   }
 
-  /** Removes the proposals that nobody waits for. The batch keeps its ID, so only this version or an earlier one can be stored. */
+  /**
+   * Removes from a batch the proposals whose clients have given up. The batch keeps its ID, so the database stores either this
+   * version or an earlier one, never both.
+   */
   #dropAbandoned(batch: Batch): void {
     const { groups, request } = batch;
     const awaited = groups.flatMap(

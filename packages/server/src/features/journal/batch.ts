@@ -10,9 +10,9 @@ import type { OpenDigest } from "../../ports/index.ts";
 
 /** The kinds of record. Each takes one log index; those that are not applied reach the state machine as empty entries. */
 export const recordKinds = {
-  /** A log entry that is always applied. */
+  /** An ordinary log entry, which is applied whatever the current term is. */
   entry: 0,
-  /** A log entry of the leader's tasks. It is applied only if it was committed in the term that it names. */
+  /** A log entry that only the leader may propose. It is applied only if it was committed in the term that the record names. */
   duty: 1,
   /** A message from one server to others. */
   message: 2,

@@ -15,7 +15,7 @@ import type { JournalLog } from "./journal-log.ts";
 import type { LiveServers } from "./live-servers.ts";
 import { readPosition } from "./position-record.ts";
 
-/** The number of appended bytes that allows a checkpoint even if fewer than `snapshotCount` entries were appended. */
+/** The number of appended bytes after which a checkpoint may be taken, even if fewer than `snapshotCount` entries were appended. */
 const worthwhileBytes = 64 * 1024 * 1024;
 /** The estimated overhead in bytes of a database row and its indexes. It is counted per entry, as each entry may be a batch of its own. */
 const rowBytes = 200;
@@ -33,7 +33,7 @@ export interface CheckpointerParts {
   readonly intervalMs: number;
 }
 
-/** Writes checkpoints and deletes what they replace, while this server is the leader. */
+/** While this server is the leader, writes checkpoints and deletes the journal data that they make obsolete. */
 export class Checkpointer {
   readonly #parts: CheckpointerParts;
   #running: Promise<void> | undefined;
@@ -56,7 +56,8 @@ export class Checkpointer {
     const isDue = clock.nowMs() >= this.#notBeforeMs && this.#isDue(journal.head);
     if (!isDue && clock.nowMs() < this.#sweepAtMs) return;
 
-    // The head has had time to show the last checkpoint. If it does not, a failover has lost that checkpoint.
+    // Forget `#writtenIndex`: by now the journal head should show the last checkpoint. If it does not, a database failover has lost
+    // that checkpoint.
     if (!isDue) this.#writtenIndex = 0;
     this.#running = (isDue ? this.#checkpoint() : this.#sweep())
       .catch((error: Error) => {

@@ -14,7 +14,7 @@ export interface JournalPosition {
   readonly hash: Uint8Array;
 }
 
-/** A leader's term. Before the first one, both fields are zero. */
+/** A term number and the ID of its leader (`holder`). Before the first term, both fields are zero. */
 export interface JournalTerm {
   readonly term: number;
   readonly holder: bigint;
@@ -41,14 +41,17 @@ export interface JournalHead extends JournalPosition, JournalTerm {
   readonly stopReason: string | undefined;
 }
 
-/** A committed batch. Its position is that of its last entry, and its term is the one that it was committed in or began. */
+/**
+ * A committed batch. Its position is that of its last entry. Its term is the term in which it was committed, or the new term if
+ * the batch begins one.
+ */
 export interface StoredBatch extends JournalPosition, JournalTerm {
   readonly data: Uint8Array;
 }
 
 /** Identifies the database instance that served a read. */
 export interface JournalOrigin {
-  /** Identifies the tables. Physical copies and standbys share it; a database that was loaded from a dump does not. */
+  /** An ID of the journal's tables. Physical copies and standbys have the same ID; a database that was loaded from a dump does not. */
   readonly tables: string;
   /** The PostgreSQL timeline ID, which increases when a standby is promoted. */
   readonly timeline: number;
@@ -68,8 +71,8 @@ export interface AppendRequest {
   /** The SHA-256 of `data`. The new chain hash is the SHA-256 of the previous chain hash followed by this digest. */
   readonly digest: Uint8Array;
   /**
-   * An index that the writer had read before its first attempt. The append is refused if the journal ends before it, or is trimmed
-   * beyond it: an earlier attempt could then no longer be recognized.
+   * A journal index that the writer read before its first attempt at this append. The append is refused if the journal ends before
+   * this index or has been trimmed beyond it, because an earlier attempt could then not be recognized.
    */
   readonly afterIndex: number;
   /**
@@ -79,14 +82,14 @@ export interface AppendRequest {
   readonly origin?: JournalOrigin | undefined;
   /** The new term that this batch begins, if any. The append is refused unless the current term is the one before it. */
   readonly claim: JournalTerm | undefined;
-  /** Whether to send a hint to the other servers. */
+  /** Whether the append sends a change hint to the other servers, so that they read the journal. */
   readonly notifies: boolean;
 }
 
-/** The new batch without its data, or why this attempt stored nothing. */
+/** The result of an append: the stored batch without its data, or the reason why this attempt stored nothing. */
 export type AppendResult = Omit<StoredBatch, "data"> | "duplicate" | "refused";
 
-/** The head and the batches after an index, both as of one moment on the primary. */
+/** The journal head and the batches after an index, both read at the same moment from the primary database. */
 export interface JournalReading {
   readonly head: JournalHead;
   /** Consecutive batches. They may end before the head, to bound the size of the response. */
@@ -98,16 +101,16 @@ export interface JournalReading {
 /** A server's row in the list of live servers. */
 export interface ServerRecord {
   readonly id: bigint;
-  /** Identifies the process, so that two processes with one ID are detected. */
+  /** An ID of the server's process, so that two processes with the same server ID are detected. */
   readonly session: bigint;
-  /** A description that is opaque to the database. */
+  /** The server's description (`ServerInfo` as JSON), which is opaque to the database. */
   readonly info: string;
 }
 
 /** A request that keeps a server's row alive for `ttlMs` on the database's clock. */
 export interface Heartbeat extends ServerRecord {
   readonly ttlMs: number;
-  /** Whether to replace a row of another session. */
+  /** Whether to replace this server's row in the database if another session has registered it. */
   readonly takesOver: boolean;
 }
 
@@ -127,29 +130,29 @@ export interface CheckpointPublication {
   readonly initialHash?: Uint8Array;
 }
 
-/** One server's connections to the database. After a `JournalUnavailableError`, the outcome is unknown. */
+/** One server's connections to the database. If an operation rejects with `JournalUnavailableError`, its outcome is unknown. */
 export interface JournalDatabase {
-  /** Names the database in messages. It contains no password. */
+  /** The name of the database for use in messages. It contains no password. */
   readonly location: string;
-  /** Whether hints are being delivered. Without them, a reader must poll more often. */
+  /** Whether the database is delivering change hints to this server. Without them, the server must poll the journal more often. */
   readonly hasHints: boolean;
   /** Sets the listener for hints that another writer has appended up to an index. Hints may be lost. */
   onHint(listener: (hint: { readonly writer: bigint; readonly index: number }) => void): void;
   /** Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it needs. */
   open(): Promise<JournalHead | undefined>;
-  /** Creates an empty journal unless there is one. Concurrent calls are safe: the first one decides. */
+  /** Creates an empty journal unless one exists. Concurrent calls are safe: only the first takes effect. */
   create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason">): Promise<void>;
   append(request: AppendRequest): Promise<AppendResult>;
   /** Commits a write that changes nothing, over the connection and with the privileges and durability of an append. */
   probeWrite(): Promise<void>;
   read(afterIndex: number): Promise<JournalReading>;
-  /** Sets the stop reason, unless there is one. */
+  /** Stops the journal by setting its stop reason, unless it already has one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
   /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */
   heartbeat(heartbeat: Heartbeat): Promise<readonly ServerRecord[] | "taken">;
   /** Deletes this server's row, and the rows that have expired. */
   removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void>;
-  /** Begins a draft and deletes the chunks of abandoned ones. Returns undefined if the term is over. */
+  /** Begins a draft checkpoint, and deletes the chunks of abandoned drafts. Returns undefined if the leader's term is over. */
   beginCheckpoint(leader: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined>;
   /** Stores a chunk. Returns false if the draft is no longer valid. */
   writeChunk(draft: CheckpointDraft, chunk: { readonly number: number; readonly data: Uint8Array }): Promise<boolean>;
@@ -163,12 +166,12 @@ export interface JournalDatabase {
   close(): Promise<void>;
 }
 
-/** The database did not respond, or cannot serve now. The operation may have taken effect. */
+/** Thrown if the database did not respond, or cannot serve requests at the moment. The operation may have taken effect. */
 export class JournalUnavailableError extends Error {
   override readonly name = "JournalUnavailableError";
 }
 
-/** The journal cannot be used until an operator acts. The message names the cause and the remedy. */
+/** Thrown if the journal cannot be used until an operator acts. The message names the cause and the remedy. */
 export class JournalError extends Error {
   override readonly name = "JournalError";
 }

@@ -113,7 +113,8 @@ export class JournalCluster implements ClusterOperations {
       transferToSuccessor: () => this.#transferToSuccessor(),
     };
 
-    // No request passes through the leader, so no timeout is due to a lost connection to it.
+    // Report the connection to the leader as always up: with a journal, no request passes through the leader, so a lost connection
+    // never causes a timeout.
     const network = { activeSinceMs: () => Number.NEGATIVE_INFINITY };
     this.leaders = new LeaderHistory({ ...shared, ...options, network });
     this.#versions = new VersionMonitor({
@@ -176,7 +177,10 @@ export class JournalCluster implements ClusterOperations {
     );
   }
 
-  /** Gets a lease's TTL from the leader. Its keys are read locally after earlier entries are applied, to keep them out of the journal. */
+  /**
+   * Gets a lease's TTL from the leader. The lease's keys are not requested from the leader, to keep them out of the journal; they
+   * are read locally once earlier entries are applied.
+   */
   async #timeToLive(id: bigint, { keys }: { readonly keys: boolean }) {
     const { core } = this.#parts;
     const { lessor } = core.state;
@@ -205,7 +209,10 @@ export class JournalCluster implements ClusterOperations {
     return core.leader.id === target ? undefined : etcdError("timeoutLeaderTransfer");
   }
 
-  /** Transfers leadership to another server. A failure is harmless: another server claims the next term when this one's row is gone. */
+  /**
+   * Transfers leadership to another server. A failure is harmless: once this server's row is removed from the database, another
+   * server claims the next term.
+   */
   async #transferToSuccessor(): Promise<void> {
     const { memberId, options } = this.#parts.core.local;
     const { membership } = this.#parts.core.state;

@@ -1,8 +1,8 @@
 /**
- * Tracks which server is the leader. Terms begin in the journal, so every server sees the same ones in the same order.
+ * Tracks which server is the leader. Terms begin in the journal, so every server sees the same terms in the same order.
  *
- * A term is usable by its holder only without interruption. After a restart, a checkpoint load or lost contact with the database,
- * the holder needs a new term, which fences off any leader-only entry of the old term that is still in flight.
+ * A server leads in its term only until it is interrupted. After a restart, a checkpoint load or lost contact with the database,
+ * it needs a new term, which fences off any leader-only entry of the old term that is still in flight.
  */
 
 import type { LeaderView, LocalState } from "../../member/index.ts";
@@ -13,7 +13,7 @@ import type { JournalTerm } from "./database.ts";
 export class JournalLeader implements LeaderView {
   readonly #local: LocalState;
   #latest: JournalTerm;
-  /** The highest term that this server has given up. It may lead only in later terms. */
+  /** The highest term in which this server has given up leadership. It may lead only in later terms. */
   #spentTerm: number;
   #isCurrent = false;
   #id = 0n;
@@ -62,7 +62,7 @@ export class JournalLeader implements LeaderView {
     this.#update();
   }
 
-  /** Clears the leader until `caughtUp`, and gives up the current term if this server holds it. */
+  /** Reports no leader until `caughtUp` is called, and gives up the current term if this server holds it. */
   lose(): void {
     this.#isCurrent = false;
     this.#spentTerm = this.#latest.term;

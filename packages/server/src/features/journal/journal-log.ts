@@ -1,10 +1,12 @@
 /**
  * Implements the replicated log with a journal in a database. Proposals go through the `Appender`, and committed entries and read
- * indexes come from the `Tail`. Messages, and leader-only entries committed after their term, are delivered as empty entries.
+ * indexes come from the `Tail`. Messages between servers, and leader-only entries that were committed after their term ended, are
+ * delivered as empty entries.
  *
- * While a large entry is applied in slices, later entries queue up, and messages and terms overtake them, as they do under Raft.
+ * While a large entry is applied in slices, later entries queue up. Messages and term changes are handled ahead of that queue, as
+ * they are under Raft.
  *
- * The journal is polled on every tick. Between ticks, `PollSchedule` chooses between hints and extra polls.
+ * The journal is polled on every tick. Between ticks, `PollSchedule` chooses between change hints and extra polls.
  */
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
@@ -29,7 +31,10 @@ import { Tail, type VerifiedBatch } from "./tail.ts";
 import { WriteMonitor } from "./write-monitor.ts";
 
 const warningPauseMs = 5_000;
-/** The maximum number of bytes read while the store is busy. Reads do not stop sooner, because lease renewals and liveness need them. */
+/**
+ * The maximum number of bytes that are read from the journal while the store is busy. Reading continues up to this limit, because
+ * lease renewals and liveness depend on it.
+ */
 const busyBytesMax = 16 * 1024 * 1024;
 /** The estimated memory use of an entry in bytes, apart from its data. */
 const entryOverheadBytes = 128;
@@ -42,7 +47,10 @@ interface Delivery {
   readonly committedAfterMs: number;
 }
 
-/** Returns how long a server counts as live after a heartbeat, and keeps its leader without contact with the database. */
+/**
+ * Returns the liveness timeout in milliseconds. A server counts as live for this long after a heartbeat, and keeps its leader for
+ * this long without contact with the database.
+ */
 export function livenessMs({ electionMs }: { readonly electionMs: number }): number {
   return 2 * electionMs;
 }
@@ -53,11 +61,14 @@ export interface JournalLogParts {
   readonly database: JournalDatabase;
   readonly openDigest: OpenDigest;
   readonly metrics: JournalMetrics;
-  /** The journal head when this server started. Messages up to it are not delivered. */
+  /** The journal head when this server started. Messages up to that position are not delivered. */
   readonly head: JournalHead;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
-  /** Receives a message from a server. Earlier entries have been applied, unless a large entry is holding them up. */
+  /**
+   * Receives a message that a server wrote to the journal. The entries before it have been applied, unless a large entry is
+   * delaying them.
+   */
   onMessage(data: Uint8Array): void;
 }
 
@@ -73,7 +84,7 @@ export class JournalLog implements ReplicatedLog {
   readonly #writes: WriteMonitor;
   /** The queue of deliveries to apply; the first is being applied. It is empty between event loop turns, unless the consumer is paused. */
   readonly #deliveries: Delivery[] = [];
-  /** The stored position before the first delivery. */
+  /** The journal position that was stored before the first queued `Delivery` began to be applied. */
   #positionBefore: JournalPosition;
   /** Bytes that were read since the local store became busy. */
   #busyBytes = 0;
@@ -84,7 +95,7 @@ export class JournalLog implements ReplicatedLog {
   #catchUpIndex: number | undefined;
   /** A lower bound for the commit time of every entry that has not been applied yet. */
   #completeMs = Number.NEGATIVE_INFINITY;
-  /** A head that has not been reached yet: every entry after `index` was committed after `timeMs`. */
+  /** A journal head that this server has read but not applied yet. Every entry after `index` was committed after `timeMs`. */
   #milestone: { readonly index: number; readonly timeMs: number } | undefined;
   #contactMs = 0;
   #warnedMs: number | undefined;
@@ -127,7 +138,8 @@ export class JournalLog implements ReplicatedLog {
     this.#writes = new WriteMonitor({
       ...shared,
       timeoutMs: livenessMs(options),
-      // Keep-alives of other servers need commits, so time without any must not count against a lease.
+      // Keep-alives sent to other servers arrive through journal commits, so time in which nothing can be committed must not count
+      // against a lease's TTL.
       onCommitDue: (committed) => void state.lessor.clock.during(committed),
       isAppending: () => !this.#appender.isIdle,
       appendEmptyEntry: () => this.propose([noBytes]),
@@ -173,7 +185,7 @@ export class JournalLog implements ReplicatedLog {
     return this.#appender.isIdle;
   }
 
-  /** Whether this server has committed recently. If not, it has no leader and does not lead. */
+  /** Whether this server has committed to the journal within the timeout. If not, it reports no leader and does not act as leader. */
   get isWritable(): boolean {
     return this.#writes.isWritable;
   }
@@ -300,7 +312,7 @@ export class JournalLog implements ReplicatedLog {
   }
 
   #onHead(head: JournalHead, askedMs: number): void {
-    // After a pause of this process, a response can arrive before the tick that would notice the pause.
+    // Check for lost contact first: after a pause of this process, a response can arrive before the tick that would notice the pause.
     this.#checkContact();
     this.#parts.metrics.reads.inc();
     this.#head = head;
@@ -323,7 +335,10 @@ export class JournalLog implements ReplicatedLog {
     this.#milestone = undefined;
   }
 
-  /** Delivers the batches up to the milestone separately from the later ones, which are known to be more recent. */
+  /**
+   * Delivers the batches up to `#milestone` first, and then the rest separately, because the rest are known to have been committed
+   * after the milestone's time.
+   */
   #deliverInParts(batches: readonly VerifiedBatch[]): void {
     const milestoneIndex = this.#milestone?.index ?? 0;
     const earlier = batches.filter(({ index }) => index <= milestoneIndex);
@@ -358,17 +373,18 @@ export class JournalLog implements ReplicatedLog {
     while (this.#deliveries.length > 0 && !this.#isStopped) {
       const { entries, last } = this.#firstDelivery;
       this.#positionBefore = this.#storedPosition;
-      // A backend commit can begin as soon as the last entry is applied, but not before.
+      // Stage the new position before applying the entries, because a backend commit can begin as soon as the last entry is applied,
+      // though not before.
       this.#storePosition(last);
       if (!this.#applyFirst(() => this.#consumer.apply(entries))) return;
     }
   }
 
-  /** Begins or continues the first delivery, and returns whether all of it is applied. */
+  /** Starts or continues to apply the first `Delivery` in the queue, and returns whether all of its entries are applied. */
   #applyFirst(apply: () => void): boolean {
     const { last, committedAfterMs } = this.#firstDelivery;
     try {
-      // A login carries no time, so its token's TTL counts from the earliest moment at which it can have been committed.
+      // A login entry has no timestamp, so its token's TTL counts from the earliest moment at which the entry can have been committed.
       this.#parts.local.state.auth.tokens.backdate(committedAfterMs, apply);
     } finally {
       // If an entry could not be applied, reset the stored position, so that the next start reads its batch again.

@@ -138,7 +138,8 @@ function connect(parts: JournalParts & Peers): Replication {
     status: () => statusOf(core, journal),
     start: () => {
       journal.poll();
-      // Read before the first heartbeat, so that this server can claim a vacant term and a diverged clone displaces no other server.
+      // Read the journal before the first heartbeat, so that this server can claim a vacant term, and so that a diverged clone fails
+      // before it displaces another server.
       void journal.verified.then(() => servers.beat());
     },
     publish: (clientUrls) => publish({ ...parts, clientUrls }),

@@ -20,14 +20,17 @@ const heartbeatsPerTtl = 8;
 /** The description that a server publishes in its database row, as JSON. A newer release may add fields. */
 export interface ServerInfo {
   readonly name: string;
-  /** The client URLs; undefined until the server has caught up. Until then the server is not listed as a member. */
+  /** The server's client URLs; undefined until it has caught up. A server without them is not listed as a member. */
   readonly clientUrls?: readonly string[] | undefined;
-  /** True while the server cannot lead: it is catching up, or its heartbeats work but its reads or its store do not. */
+  /**
+   * True while the server cannot lead: either it is catching up, or it can send heartbeats but its journal reads or its store are
+   * failing.
+   */
   readonly isBehind?: boolean;
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
-  /** True in releases that accept a token whose login was recorded as a digest. */
+  /** Whether the server's release accepts an auth token whose login was recorded with only a digest of the token. */
   readonly knowsTokenDigests?: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -68,7 +71,10 @@ export class LiveServers {
     return this.#others;
   }
 
-  /** Sends a heartbeat after the one in progress, and periodically from then on. Resolves with whether it succeeded. */
+  /**
+   * Sends a heartbeat once any heartbeat in progress has finished, and then continues periodically. Resolves with whether this
+   * heartbeat succeeded.
+   */
   beat(): Promise<boolean> {
     this.#beating = this.#beating.then(() => this.#beatOnce());
     return this.#beating;
@@ -94,7 +100,7 @@ export class LiveServers {
     const { memberId } = core.local;
     this.stop();
     await this.#beating;
-    // The row expires if it cannot be deleted.
+    // Ignore a failure to delete this server's row, because the row then expires by itself.
     await database.removeServers({ id: memberId, session }).catch(() => {});
     announce(new Uint8Array(0));
   }
@@ -143,7 +149,7 @@ export class LiveServers {
     if (rows === "taken") return this.#onTaken();
 
     const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
-    // The rows may be older than an announcement that arrived during the query.
+    // Ignore the rows if an announcement arrived during the query, because they may be older than that announcement.
     if (announcementCount === this.#announcementCount) {
       this.#others = others;
       this.#updateMembership();
@@ -153,7 +159,10 @@ export class LiveServers {
     if (isCurrent && !hasLeader) journal.claim(term, id);
   }
 
-  /** Resolves a duplicate server ID: the established process reclaims its row, and the one that has just taken it over stops. */
+  /**
+   * Handles the case that another process has taken this server's ID. The process that was running first reclaims its row, and the
+   * one that has only just taken the row over stops.
+   */
   #onTaken(): Promise<void> {
     const { clock, log } = this.#parts.core.local.ports;
     const { core, ttlMs } = this.#parts;

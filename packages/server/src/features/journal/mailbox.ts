@@ -30,7 +30,7 @@ interface Letter {
   readonly to: bigint;
   readonly id: bigint;
   readonly status: number;
-  /** The method and the path, with a space between them; empty except in a request. */
+  /** The request's method and path, separated by a space; empty in responses and announcements. */
   readonly line: string;
   readonly body: Uint8Array;
 }

@@ -24,7 +24,7 @@ export interface PollScheduleParts {
   poll(): void;
 }
 
-/** Schedules one server's polls, and decides whether its appends send hints. */
+/** Schedules one server's polls of the journal, and decides whether its appends send change hints to the other servers. */
 export class PollSchedule {
   readonly #parts: PollScheduleParts;
   #changedMs = Number.NEGATIVE_INFINITY;
@@ -35,7 +35,10 @@ export class PollSchedule {
     this.#parts = parts;
   }
 
-  /** Whether the next append must send a hint. Hints resume after half of `activeMs`, before the other servers stop polling. */
+  /**
+   * Whether the next append must send a change hint. In a large cluster, hints resume after half of `activeMs` without a change,
+   * which is before the other servers stop polling.
+   */
   get sendsHint(): boolean {
     const count = this.#parts.serverCount();
     return count > 1 && (count <= hintedServersMax || this.#quietMs > activeMs / 2);

@@ -20,7 +20,7 @@ export function positionPair({ index, hash }: JournalPosition): BackendPair {
   return { bucket: buckets.meta, key: key.slice(), value };
 }
 
-/** Stages a write of the journal position that follows the entries being applied. */
+/** Stages a write of the journal position that is reached once the current entries are applied. */
 export function writePosition(backend: Pick<Backend, "put">, position: JournalPosition): void {
   const pair = positionPair(position);
   backend.put(pair.bucket, pair.key, pair.value);

@@ -1,10 +1,10 @@
 /**
- * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order,
- * each once. At most one read is in flight, and it serves all requests made before it was sent.
+ * Follows the journal: reads the batches after this server's position, verifies their hash chain, and delivers them in order, each
+ * once. At most one read is in flight, and it serves all requests made before it was sent.
  *
  * Invariant: a batch is delivered only if its hash continues the chain of everything delivered before. If the journal does not
- * contain that history, this server stops. If the history came from this very journal, the tail also sets the stop reason, so that
- * servers that never saw the lost entries stop too.
+ * contain that history, this server stops. If the history came from this same journal, the server also sets the journal's stop
+ * reason, so that servers that never saw the lost entries stop too.
  */
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Clock, Counter, OpenDigest } from "../../ports/index.ts";
@@ -33,9 +33,9 @@ export interface TailParts {
   readonly clock: Clock;
   readonly openDigest: OpenDigest;
   readonly clusterId: bigint;
-  /** Names this server in the stop reason. */
+  /** The name by which the journal's stop reason refers to this server. */
   readonly serverName: string;
-  /** Counts the size of the batches that were read. */
+  /** The metric that counts the bytes of the batches that were read. */
   readonly readBytes: Counter;
   /** Returns whether reading must wait, because the local store has not kept up. */
   isPaused(): boolean;
@@ -83,12 +83,12 @@ export class Tail {
     return Math.max(this.#knownIndex, this.#position.index);
   }
 
-  /** The database that was last found to contain everything delivered so far. The batches being delivered come from it. */
+  /** The database instance that was last verified to contain everything delivered so far. The batches being delivered come from it. */
   get origin(): JournalOrigin | undefined {
     return this.#origin;
   }
 
-  /** Reads the journal, after the read in progress if there is one. */
+  /** Starts a read of the journal. If a read is in progress, another one follows it. */
   poll(): void {
     this.#isWanted = true;
     if (this.#running !== undefined || this.#isStopped || this.#parts.isPaused()) return;
@@ -111,7 +111,10 @@ export class Tail {
     } else if (batch.index !== this.#position.index || !equalBytes(batch.hash, this.#position.hash)) this.poll();
   }
 
-  /** Stops permanently. Nothing more is delivered, but a checkpoint that is being loaded may still replace the state. */
+  /**
+   * Stops reading the journal permanently. Nothing more is delivered, but a checkpoint that is being loaded may still replace the
+   * state.
+   */
   stop(): void {
     this.#isStopped = true;
   }
@@ -182,7 +185,7 @@ export class Tail {
     return verified;
   }
 
-  /** Drops the batches that `offer` has delivered while they were being read. */
+  /** Returns `batches` without those that `offer` has already delivered while they were being read. */
   #undelivered(batches: readonly VerifiedBatch[]): readonly VerifiedBatch[] {
     const { index, hash } = this.#position;
     const first = batches.findIndex((batch) => batch.index > index);
@@ -236,9 +239,10 @@ function replaced({ index }: JournalPosition): HistoryLostError {
 }
 
 /**
- * Returns whether `current` must once have had the entries that were committed to `source`. A physical copy has the same tables,
- * but a database loses commits only by a restart or a promotion. So `source` is a copy if `current` was running before it started,
- * and has not been promoted past it.
+ * Returns whether the database `current` must at some time have had the entries that were committed to the database `source`. A
+ * physical copy has the same `tables` ID, so that alone does not prove it. But a database loses commits only by a restart or a
+ * promotion. So `source` is a separate copy, and the result false, if `current` started before `source` and has no later
+ * PostgreSQL timeline.
  */
 function descendsFrom(current: JournalOrigin | undefined, source: JournalOrigin | undefined): boolean {
   if (current === undefined || current.tables !== source?.tables) return false;

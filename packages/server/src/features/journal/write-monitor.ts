@@ -1,6 +1,7 @@
 /**
- * Tracks whether this server can commit to the journal. Reads and heartbeats do not show that: they use other connections,
- * and wait for no standby. The evidence is a recent append or, on an idle server, a probe that adds no entry.
+ * Tracks whether this server can commit to the journal. Successful reads and heartbeats do not prove that: they use other
+ * connections, and do not wait for a PostgreSQL standby. The evidence is a recent append or, on an idle server, a probe write that
+ * adds no entry.
  */
 
 import type { Clock } from "../../ports/index.ts";
@@ -23,7 +24,7 @@ export interface WriteMonitorParts {
   onFatal(error: Error): void;
 }
 
-/** Tracks this server's last commit, and sends a probe when that is too old. */
+/** Tracks when this server last committed to the journal, and sends a probe write when that was too long ago. */
 export class WriteMonitor {
   readonly #parts: WriteMonitorParts;
   #committedMs: number;
@@ -64,7 +65,7 @@ export class WriteMonitor {
       );
 
     if (this.#isProbing || isAppending()) return;
-    // A probe inserts no row, so it can succeed while appends still fail.
+    // After a failed append, test with a real append: a probe inserts no row, so it can succeed while appends still fail.
     if (this.#hasAppendFailed) return appendEmptyEntry();
 
     this.#isProbing = true;

@@ -1,4 +1,4 @@
-/** Connects a member's rate limiter and client statistics to its admission point. */
+/** Adds a member's rate limiter and client statistics to the admission checks of its requests. */
 
 import type { quotapb } from "@etcd-ts/proto";
 import { PutRequest, services, TxnRequest } from "@etcd-ts/proto";
@@ -21,7 +21,7 @@ export function trackTraffic({ local, requests }: MemberCore, queue: WaitQueue):
   const { clock, metrics } = local.ports;
   const { admission } = requests;
 
-  // The v2 API has a root user of its own.
+  // Also match the name `root` directly, because the v2 API has its own root user, which the v3 auth store does not know.
   const isRoot = (user: string) => user === rootName || auth.store.permissionsOf(user)?.isRoot === true;
   const limiter = new RateLimiter({
     rules: quotas,

@@ -8,7 +8,10 @@ const lightMs = 20;
 const forgottenMs = 0.1;
 const sweepSizeMin = 1024;
 
-/** Tracks the recent execution time of connections. Entries that have decayed are dropped whenever their number doubles. */
+/**
+ * Tracks the recent execution time of each connection. Whenever the number of entries has doubled, those that have decayed to
+ * almost zero are dropped.
+ */
 export class RecentUse {
   readonly #clock: Pick<Clock, "nowMs">;
   readonly #uses = new Map<string, { usedMs: number; atMs: number }>();
@@ -18,7 +21,7 @@ export class RecentUse {
     this.#clock = clock;
   }
 
-  /** Returns whether the connection has used little time lately. */
+  /** Returns whether the connection's recent execution time, after decay, is below `lightMs`. */
   isLight(connection: string): boolean {
     return this.#usedMs(connection) < lightMs;
   }

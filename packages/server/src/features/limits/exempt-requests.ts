@@ -27,12 +27,15 @@ export function exemptionOf({ method, kind, message, http }: ClientRequest): Exe
       ? "release"
       : undefined;
   } catch {
-    // The handler reports the decoding error.
+    // Do not exempt a request that cannot be decoded. Its handler reports the error.
     return undefined;
   }
 }
 
-/** Returns whether a release failed or found nothing to delete. For Unlock and Resign, only their nested calls show a no-op. */
+/**
+ * Returns whether a request that releases something (such as a key or a lock) failed or deleted nothing. For Unlock and Resign, a
+ * no-op can be detected only in the KV calls that they make internally.
+ */
 export function releasedNothing({ method }: ClientRequest, { code, response, http }: RequestResult): boolean {
   if (code !== grpcCodes.ok) return true;
   if (http !== undefined) return http.status >= 300;

@@ -22,7 +22,10 @@ const scanShare = 0.25;
 const threadMsPerByte = 1.5 / 2 ** 20;
 const burstMs = 100;
 const reserveMs = 4;
-/** The maximum amount by which slow slices can make `#creditMs` negative. Slices are slow mainly when the host is short of CPU time. */
+/**
+ * Maximum overdraft of `#creditMs`: slow slices cannot reduce it below the negative of this value. Slices are slow mainly when the
+ * host is short of CPU time.
+ */
 const debtMsMax = 10;
 /** How long after the last write long reads stay throttled. */
 const writeMemoryMs = 50;
@@ -83,12 +86,15 @@ export class FairScheduler {
     return this.#spentMs >= turnMs || this.#shortReads.size > 0;
   }
 
-  /** Sets the time that `handedOver` charges per byte. It is lower above two cores, where I/O threads compete less with other work. */
+  /**
+   * Sets the time that `handedOver` charges per byte, from the number of CPU cores. The charge is lower with more than two cores,
+   * because I/O threads then compete less with other work.
+   */
   countThreads(cores: number): void {
     this.#handedMsPerByte = threadMsPerByte * Math.min(1, 2 / cores);
   }
 
-  /** Charges long reads for the estimated time that an I/O thread takes to send this many bytes. */
+  /** Deducts from the time budget of long reads the estimated time that an I/O thread takes to send `sizeBytes` bytes. */
   handedOver(sizeBytes: number): void {
     this.#creditMs -= sizeBytes * this.#handedMsPerByte;
   }
@@ -165,7 +171,8 @@ export class FairScheduler {
     this.#creditMs -= tookMs;
     if (writeCount() !== this.#writeCount) this.#wroteAtMs = startedMs;
     this.#writeCount = writeCount();
-    // Time used while no other work was waiting is not charged, and one slow slice (a page fault, a garbage collection) is charged only in part.
+    // Limit the debt. Without recent writes, no time is charged, because no other work was waiting. With writes, a slow slice (a page
+    // fault, a garbage collection) is charged only up to `debtMsMax`.
     this.#creditMs = Math.max(this.#creditMs, startedMs - this.#wroteAtMs < writeMemoryMs ? -debtMsMax : 0);
     const pauseMs = -this.#creditMs / scanShare - tookMs;
     if (pauseMs > 0) this.#pause(pauseMs);

@@ -67,7 +67,7 @@ test("young-generation garbage is freed without a full garbage collection", () =
   assert.equal(use.collections, 1);
 });
 
-test("after a burst of buffer allocations, MemoryGuard sheds connections at once, without waiting for its timer", () => {
+test("after a burst of buffer allocations, MemoryGuard makes connections shed their buffers at once, without waiting for its timer", () => {
   const { use, guard } = fixture();
   const limits: number[] = [];
   guard.watch({ shed: (bytesMax) => limits.push(bytesMax) });

@@ -16,23 +16,32 @@ import type { Clock, Counter, Logger, MemoryUse, Metrics, ProcessMemory, Timer }
 import { type Obstacle, WaitQueue } from "./wait-queue.ts";
 
 const mebibyte = 1024 * 1024;
-/** Thresholds for anonymous memory, as fractions of the memory limit. The rest is headroom for code and for bursts between checks. */
+/**
+ * Thresholds for anonymous memory, as fractions of the memory limit: for garbage collection, `high` pressure and `critical`
+ * pressure. The rest is headroom for code and for bursts between checks.
+ */
 const collectShare = 0.6;
 const highShare = 0.72;
 const criticalShare = 0.82;
 /** Resident memory (RSS), as a fraction of the memory limit, above which mapped pages are released. */
 const releaseShare = 0.85;
-/** Growth, as a fraction of the memory limit, that justifies another garbage collection or release of mapped pages. */
+/**
+ * The memory growth, as a fraction of the memory limit, after which another garbage collection or release of mapped pages is
+ * worthwhile.
+ */
 const growthShare = 0.05;
-/** The fraction of the memory limit that a full JavaScript heap is counted as. */
+/** A completely full JavaScript heap counts as this fraction of the memory limit when memory pressure is computed. */
 const fullHeapShare = 0.9;
-/** The highest allocation rate that is assumed when the next memory check is scheduled. */
+/** Maximum memory growth, in bytes per millisecond, that is assumed when the next memory check is scheduled. */
 const growthBytesPerMs = 2 * mebibyte;
 const checkMsMin = 10;
 const checkMsMax = 1_000;
 /** The minimum pause between garbage collections under persistent pressure, as a multiple of the last collection's duration. */
 const collectRest = 50;
-/** Like `collectRest`, for the time in which requests still wait for memory. The pause is at least `urgentCollectMsMin`. */
+/**
+ * The minimum pause between garbage collections while requests are waiting for memory and the pressure is not yet persistent, as a
+ * multiple of the last collection's duration. The pause is at least `urgentCollectMsMin`.
+ */
 const urgentCollectRest = 4;
 const urgentCollectMsMin = 100;
 /** The time after which memory pressure counts as persistent, and requests are rejected instead of delayed. */
@@ -46,7 +55,7 @@ export const memoryPressures = { none: 0, high: 1, critical: 2 } as const;
 /** A level of pressure, from `memoryPressures`. */
 export type MemoryPressure = (typeof memoryPressures)[keyof typeof memoryPressures];
 
-/** The kinds of request that can be rejected, as the label of the metric. */
+/** The kinds of request that memory pressure can reject. They are also the label values of the metric that counts rejections. */
 export type ShedKind = "read" | "watch" | "write" | "stream";
 
 /** A set of client connections whose buffered data can be dropped to free memory. */
@@ -133,12 +142,12 @@ export class MemoryGuard {
     this.#countShed("stream", count);
   }
 
-  /** Returns whether a request may start now. A large one is held back earlier than a small one. */
+  /** Returns whether memory pressure is low enough to start a request. Large requests are held back at a lower pressure than small ones. */
   hasRoomFor(size: "small" | "large"): boolean {
     return this.#pressure < (size === "large" ? memoryPressures.high : memoryPressures.critical);
   }
 
-  /** Returns the `Obstacle` for a request that memory pressure or its budget does not admit. */
+  /** Returns the `Obstacle` for a request that cannot start because of memory pressure or an exhausted memory budget. */
   obstacle(kind: ShedKind, size: "small" | "large"): Obstacle {
     const refuse = () => {
       const { grpc, text } = etcdError("memoryLimit");
@@ -148,7 +157,7 @@ export class MemoryGuard {
     return { lastsMs: this.#isPersistent(size) ? Number.POSITIVE_INFINITY : retryMs, refuse };
   }
 
-  /** Returns undefined if a read or a new watch may start now, and otherwise the delay until there is room for it. */
+  /** Returns undefined if a read or a new watch may start now. Otherwise returns a `Delay` that ends when there is memory for it. */
   delayOf(kind: "read" | "watch", size: "small" | "large"): Delay | undefined {
     if (this.hasRoomFor(size)) return undefined;
     const attempt = () => (this.hasRoomFor(size) ? undefined : this.obstacle(kind, size));
@@ -162,7 +171,7 @@ export class MemoryGuard {
     if (memory !== undefined && this.#uncheckedBytes > growthShare * memory.limitBytes) this.#check(memory);
   }
 
-  /** Reports `ms` of work to `allocated`, on the assumption that the work allocated at the highest rate, `growthBytesPerMs`. */
+  /** Reports `ms` milliseconds of work to `allocated`, assuming that the work allocated memory at the highest rate, `growthBytesPerMs`. */
   worked(ms: number): void {
     this.allocated(ms * growthBytesPerMs);
   }
@@ -196,7 +205,8 @@ export class MemoryGuard {
     let use = memory.measure();
     this.#shedConnections(use);
     if (memory.collectYoung !== undefined && this.#hasGrown(shareOf(use, memory))) {
-      // Most garbage is the buffers of requests that have just ended, and a full collection takes many times as long.
+      // Try a young-generation collection first: most garbage is the buffers of requests that have just ended, and a full collection
+      // takes many times as long.
       memory.collectYoung();
       use = memory.measure();
     }
@@ -217,7 +227,8 @@ export class MemoryGuard {
     if (bufferBytes <= tightBytes) return;
     for (const connections of this.#connections) {
       let count = connections.shed(connectionBytes);
-      // Spare uploads: flow control has only paused them until the pressure ends.
+      // Under memory pressure, shed down to the tighter limit too, but spare uploads: flow control has only paused them until the
+      // pressure ends.
       if (tightBytes < connectionBytes) count += connections.shed(tightBytes, { sparesUploads: true });
       if (count > 0) this.#countShed("stream", count);
     }
@@ -230,7 +241,8 @@ export class MemoryGuard {
   #isCollectionDue(share: number): boolean {
     if (this.#hasGrown(share)) return true;
     if (share < highShare) return false;
-    // Delayed requests allocate nothing, so only a collection can show that the pressure is over.
+    // Collect periodically under pressure, even without growth: delayed requests allocate nothing, so only a collection can show that
+    // the pressure is over.
     const pauseMs = this.#isPersistent("large")
       ? Math.max(checkMsMax, collectRest * this.#collectionTookMs)
       : Math.max(urgentCollectMsMin, urgentCollectRest * this.#collectionTookMs);
@@ -258,7 +270,7 @@ export class MemoryGuard {
   }
 }
 
-/** Returns the used share of the memory limit or of the heap's limit, whichever is higher. */
+/** Returns the fraction in use of the process's memory limit or of the heap limit, whichever fraction is higher. */
 function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
   return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
 }

@@ -1,7 +1,7 @@
 /**
  * Bounds the memory of pending writes, for all APIs. Only writes that add data wait: deletes (also in transactions, as Kubernetes
- * sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Large and small writes have a budget and
- * a lane each, so a flood of large ones leaves room for the small ones of other clients.
+ * sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Large and small writes each have their
+ * own budget and queue lane, so a flood of large writes leaves room for the small writes of other clients.
  */
 import { services, TxnRequest } from "@etcd-ts/proto";
 import { keyString } from "../../lib/key-string.ts";
@@ -10,7 +10,10 @@ import type { MemoryGuard } from "./memory-guard.ts";
 
 /** The maximum size of a small write. Every small write is charged this many bytes, which covers the overhead of its RPC. */
 const smallBytes = 2048;
-/** The size above which a write counts as large. Large writes wait already under high memory pressure. */
+/**
+ * The size in bytes above which a write counts as large. Large writes wait when memory pressure is high, small ones only when it
+ * is critical.
+ */
 const largeBytes = 64 * 1024;
 /** The factor by which the size of an HTTP write is multiplied, because its body is also held as text and in decoded form. */
 const httpWeight = 3;
@@ -32,7 +35,7 @@ export function limitPendingWrites(
 class ProposalBudget {
   readonly #memory: MemoryGuard;
   readonly #proposals: { readonly count: number };
-  /** The admitted writes above `smallBytes` that have no response yet, with the memory that they hold. */
+  /** Map from each admitted write above `smallBytes` that has no response yet to the bytes of memory that it holds. */
   readonly #pending = new Map<ClientRequest, number>();
   #pendingBytes = 0;
 
@@ -62,7 +65,8 @@ class ProposalBudget {
 
   #take(request: ClientRequest, sizeBytes: number): boolean {
     if (!this.#fits(sizeBytes)) return false;
-    // The lock and leader modules of 0.x may block for as long as another client holds the lock.
+    // Small writes are not counted in `#pendingBytes`. Nor are requests to the lock and leader modules of 0.x, which may block for as
+    // long as another client holds the lock.
     if (sizeBytes <= smallBytes || request.http?.path.startsWith("/mod/") === true) return true;
     const weightBytes = request.api === "grpc" ? sizeBytes : httpWeight * sizeBytes;
     this.#pending.set(request, weightBytes);
@@ -74,7 +78,7 @@ class ProposalBudget {
   #fits(sizeBytes: number): boolean {
     const { proposalBytes } = this.#memory.budgets;
     const usedBytes = sizeBytes <= smallBytes ? this.#proposals.count * smallBytes : this.#pendingBytes;
-    // Large writes stop earlier, so that they cannot take every byte that becomes free.
+    // Large writes may fill only 75 % of the budget, so that they cannot take every byte that becomes free.
     const bytesMax = sizeBytes > largeBytes ? 0.75 * proposalBytes : proposalBytes;
     return usedBytes < bytesMax && this.#memory.hasRoomFor(sizeOf(sizeBytes));
   }
@@ -99,7 +103,7 @@ function addsData({ method, message, http }: ClientRequest): boolean {
   try {
     return txnCostBytes(TxnRequest.decode(message!)) > 0;
   } catch {
-    // The handler reports the decoding error.
+    // A request that cannot be decoded adds no data. Its handler reports the error.
     return false;
   }
 }

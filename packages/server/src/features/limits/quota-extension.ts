@@ -3,7 +3,7 @@ import { quotapb } from "@etcd-ts/proto";
 import type { Extension, ExtensionState } from "../../state/apply/index.ts";
 import { type QuotaStore, quotaKeyPrefix, readQuotaRules } from "../../state/quota/index.ts";
 
-/** The descriptor of quotas and rate limits. */
+/** The definition of the replicated extension for quotas and rate limits. */
 export const quotaExtension: Extension<ExtensionState & { readonly quotas: QuotaStore }> = {
   kinds: ["quota", "write-bytes"],
   keyPrefix: quotaKeyPrefix,

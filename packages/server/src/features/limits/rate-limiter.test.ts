@@ -180,7 +180,7 @@ test("a large response delays the next read until the budget has refilled", () =
   assert.equal(passing("read", alice), 100);
 });
 
-test("written bytes delay the next write until the budget has refilled, but not reads or deletes", () => {
+test("a write that exceeds the writeBytes budget delays the next write until the budget has refilled, but does not delay reads or deletes", () => {
   const { clock, check, submit, set, passing } = fixture();
   const put = { ...requestOf("write", alice), message: new Uint8Array(2999) };
   set("alice", { writeBytes: 1000 });
@@ -266,7 +266,7 @@ test("reads of a health check key bypass an exhausted limit, unless they are ran
   assert.ok(check(get("health")));
 });
 
-test("deletes, lease revokes, unlocks and resignations bypass an exhausted limit, but only 50 deletes that match no key do", () => {
+test("deletes, lease revokes, unlocks and resignations bypass an exhausted limit, but deletes that match no key bypass it only 50 times", () => {
   const { limiter, check, set, passing } = fixture();
   const { KV, Lease, Lock, Election } = services;
   const call = ({ path }: { path: string }) => ({ ...requestOf("write", alice), method: path });

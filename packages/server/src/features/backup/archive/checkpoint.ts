@@ -1,6 +1,7 @@
 /**
- * A checkpoint: the whole store at one log index. Its content is cut into parts of a few megabytes, so that neither side holds more
- * than a few of them in memory. The manifest is written last; parts without one are the remains of a failed upload.
+ * A checkpoint: the whole store at one log index. Its content is cut into parts of a few megabytes, so that neither the uploader
+ * nor a reader holds more than a few of them in memory. The manifest is written last; parts without a manifest are the remains of
+ * a failed upload.
  */
 import { joined } from "../../../lib/bytes.ts";
 import type { ObjectStore } from "../../../ports/index.ts";

@@ -26,7 +26,7 @@ export async function listTimelines(store: ObjectStore): Promise<TimelineOvervie
   return found;
 }
 
-/** Like `listTimelines`, but an empty archive is no error. */
+/** Like `listTimelines`, but returns an empty list for an empty archive instead of throwing. */
 export async function findTimelines(store: ObjectStore): Promise<TimelineOverview[]> {
   const found: TimelineOverview[] = [];
   for (const cluster of (await store.folders("")).filter((name) => clusterPattern.test(name))) {
@@ -58,7 +58,10 @@ async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefi
   return { timeline, checkpoints, end, completeAtMs, heartbeat, ...origin };
 }
 
-/** Reads `parent` and `isEncrypted` from a manifest when no heartbeat has them. Encryption is detected only by a `wrongKey` failure. */
+/**
+ * Reads a timeline's `parent` and `isEncrypted` from a checkpoint manifest, for use when no heartbeat has them. `isEncrypted` is
+ * true only if the read fails with `wrongKey`.
+ */
 async function originIn(timeline: Timeline, checkpoint: CheckpointInfo | undefined) {
   try {
     return { parent: checkpoint && (await timeline.manifest(checkpoint)).parent, isEncrypted: false };

@@ -47,7 +47,10 @@ export function timelineOfCluster(all: readonly TimelineOverview[], { cluster, r
   );
 }
 
-/** Returns `start` and each ancestor that shares its history up to `revision`, because the fork happened at or after that revision. */
+/**
+ * Returns the timeline `start`, and each of its ancestors that has the same history up to `revision` because the fork happened at
+ * or after that revision.
+ */
 function sharingRevision(
   start: TimelineOverview,
   { all, revision }: { readonly all: readonly TimelineOverview[]; readonly revision: number },

@@ -1,11 +1,9 @@
 /**
- * Heartbeats: small unencrypted objects that say where a timeline came from, who writes it, and up to when it is complete. Each one
- * repeats the timeline's header, so only the newest is needed.
+ * Heartbeats: small unencrypted objects that say where a timeline came from, who writes it, and up to when it is complete. Each
+ * one repeats the timeline's header, so only the newest is needed.
  *
- *   heartbeats/<8 digits>/<4 digits>.heartbeat
- *
- * They are numbered without gaps, so a reader waits for the next one with a GET, which costs a twelfth of a LIST on S3. The digits
- * count down, so a listing starts with the newest.
+ * They are named `heartbeats/<8 digits>/<4 digits>.heartbeat`, and numbered without gaps, so a reader waits for the next one with
+ * a GET, which costs a twelfth of a LIST on S3. The digits count down, so a listing starts with the newest.
  */
 import { type Clock, ObjectStoreError } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
@@ -15,8 +13,8 @@ import { listObjects } from "./list-objects.ts";
 import type { Timeline } from "./timeline.ts";
 
 /**
- * Why a timeline began. `divergence`: a starting member found another history in its timeline. `fork`: another history appeared in
- * it while the member ran, so two copies of the cluster were running.
+ * The reason why a timeline began. `divergence`: a starting member found another history in its previous timeline. `fork`: another
+ * history appeared in the previous timeline while the member ran, which means that two copies of the cluster were running.
  */
 export type TimelineReason = "bootstrap" | "restore" | "promotion" | "forced" | "key change" | "divergence" | "fork";
 
@@ -34,7 +32,7 @@ export interface TimelineHeader {
   readonly reason?: TimelineReason | undefined;
   /** The timelines that this one replaces, unless they are still being written. */
   readonly supersedes: readonly TimelineEnd[];
-  /** The timelines that began while this one's cluster was running. */
+  /** The paths of the timelines that began while this timeline's cluster was still running. */
   readonly outlived: readonly string[];
   /** An operator's choice of this timeline over others. A higher number is a later choice. */
   readonly choice?: { readonly number: number; readonly over: readonly string[] } | undefined;
@@ -47,13 +45,16 @@ export interface Heartbeat {
   /** The number of heartbeats that the timeline's own cluster has written. Heartbeats with a `notice` are not counted. */
   readonly beat: number;
   /**
-   * The path of a timeline that has just begun, or else of this timeline. Another cluster or an operator sets it on a copy of the
-   * previous heartbeat, to make readers compare the timelines again.
+   * A signal that makes readers compare the timelines again. Another cluster or an operator sets it on a copy of the previous
+   * heartbeat. Its value is the path of a timeline that has just begun, or else the path of this timeline.
    */
   readonly notice?: string | undefined;
   /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
-  /** The uploader's last entry, by which a member recognizes its own history. The fingerprint is empty if it is unknown. */
+  /**
+   * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to recognize its
+   * own history. The fingerprint is empty if it is unknown.
+   */
   readonly applied: { readonly index: number; readonly fingerprint: string };
   /** How far the archive is complete: every entry committed before `timeMs` is archived, and has an index of at most `index`. */
   readonly complete: { readonly index: number; readonly timeMs: number };
@@ -62,13 +63,13 @@ export interface Heartbeat {
   readonly intervalMs: number;
   /** The state of the uploader. `writing` announces new segments after an idle period, and `stopped` a graceful shutdown. */
   readonly activity: "running" | "writing" | "stopped";
-  /** A marker of the timeline's list of checkpoints, which changes when a checkpoint is added or pruned. */
+  /** A value that changes whenever a checkpoint is added to the timeline or pruned from it. */
   readonly checkpoints: string;
-  /** Why a default restore would not give this timeline's state; empty if it would. */
+  /** The reason why a default restore would not produce this timeline's state; empty if it would. */
   readonly problem: string;
 }
 
-/** The number of upload intervals without a segment after which a heartbeat announces the next segment. */
+/** After this many upload intervals without a segment, the uploader writes a heartbeat to announce its next segment. */
 export const quietIntervals = 10;
 
 const numberMax = 10 ** 12 - 1;
@@ -108,18 +109,18 @@ export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartb
   return undefined;
 }
 
-/** Deletes old heartbeats, and keeps the `keptCount` heartbeats that end with `number` and any later ones. */
+/** Deletes old heartbeats. Keeps heartbeat `number`, the `keptCount - 1` heartbeats before it, and any later ones. */
 export async function pruneHeartbeats(timeline: Timeline, number: number): Promise<void> {
   if (number <= keptCount) return;
   const listing = { folder: `${timeline.path}/heartbeats/`, startAfter: nameOf(timeline, number - keptCount + 1) };
   for await (const { name } of listObjects(timeline.store, listing)) await timeline.store.delete(name);
 }
 
-/** Follows the heartbeats of one timeline. */
+/** Polls the heartbeats of one timeline, and tracks the newest. */
 export class HeartbeatWatcher {
   /** The newest heartbeat that was read or written. */
   newest: Heartbeat | undefined;
-  /** The timelines whose notice arrived while this watcher was polling without a pause. */
+  /** The paths of the timelines whose `notice` heartbeat arrived while this watcher was polling continuously. */
   readonly witnessed = new Set<string>();
   readonly #timeline: Timeline;
   readonly #clock: Clock;

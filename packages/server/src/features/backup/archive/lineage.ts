@@ -1,12 +1,13 @@
 /**
- * Decides which timeline of an archive is the default, from what the timelines have recorded about each other and never from clocks.
- * Between two timelines, the first of these rules that applies decides:
+ * Decides which timeline of an archive is the default, from what the timelines have recorded about each other and never from
+ * clocks. Between two timelines, the first of these rules that applies decides:
  *
  * 1. An operator has chosen one over the other.
  * 2. One was running when the other began. The newcomer is a side branch, such as a restore drill.
  * 3. One continues the other, which has written nothing since. The earlier one is superseded.
  *
- * A timeline that loses against no other is current. The default is the only current one; if there are several, there is none.
+ * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise there is no
+ * default.
  */
 import { ArchiveError } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
@@ -27,16 +28,22 @@ export interface TimelineOverview {
   readonly end: ArchivePoint;
   /** The Unix time in milliseconds up to which the timeline is known to hold every change. */
   readonly completeAtMs: number;
-  /** Undefined if the timeline has no parent, or has neither a heartbeat nor a readable manifest. */
+  /** The timeline that this one continues. Undefined if there is none, or if this one has neither a heartbeat nor a readable manifest. */
   readonly parent: TimelineParent | undefined;
   readonly heartbeat: Heartbeat | undefined;
   readonly isEncrypted: boolean;
 }
 
-/** How a timeline relates to the others. `undecided` is one of several current timelines. */
+/**
+ * How a timeline relates to the others in its archive. It is `undecided` if it is one of several current timelines, so that none
+ * is the default.
+ */
 export type TimelineStanding = "default" | "undecided" | "side branch" | "superseded";
 
-/** The reasons that make a timeline a side branch if it begins while another cluster runs. In other cases, an operator decides. */
+/**
+ * A timeline that was created for one of these reasons becomes a side branch if it begins while another cluster is still running.
+ * For any other reason, an operator must choose between the timelines.
+ */
 const outlivable: readonly (TimelineReason | undefined)[] = [
   "bootstrap",
   "restore",
@@ -44,7 +51,7 @@ const outlivable: readonly (TimelineReason | undefined)[] = [
   "key change",
   "divergence",
 ];
-/** Timelines with these reasons supersede their parent, or the timelines that have continued it since. */
+/** A timeline that was created for one of these reasons supersedes its parent, or the timelines that have since continued that parent. */
 const continuing: readonly (TimelineReason | undefined)[] = ["restore", "promotion", "forced"];
 
 function standingAgainst(one: TimelineOverview, other: TimelineOverview): "side branch" | "superseded" | undefined {
@@ -129,7 +136,7 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   );
 }
 
-/** The origin of a timeline, and the last index that its cluster has applied. */
+/** The facts about a new timeline: its path, its parent, why it was created, and the last index that its cluster has applied. */
 export interface TimelineBeginning {
   readonly path: string;
   readonly parent: TimelineParent | undefined;
@@ -150,7 +157,8 @@ export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOve
       ? currentTimelines(all).filter(isContinued)
       : all.filter((one) => supersedes({ ...own, parent }, one));
   const supersedesAll = ended.map(({ timeline, heartbeat, end }) => {
-    // The cluster's previous uploader may be in the middle of a round.
+    // After a key change, allow for one more heartbeat and all applied entries, because this cluster's previous uploader may be in the
+    // middle of a round.
     const isOwn = reason === "key change" && timeline.path === parent?.timeline;
     const beat = (heartbeat?.beat ?? 0) + Number(isOwn);
     return { timeline: timeline.path, beat, index: Math.max(end.index, isOwn ? appliedIndex : 0) };
@@ -158,7 +166,7 @@ export function headerOf(beginning: TimelineBeginning, all: readonly TimelineOve
   return { parent, reason, supersedes: supersedesAll, outlived: [] };
 }
 
-/** Returns the paths of a timeline and its ancestors, as far as the archive still names them. */
+/** Returns the paths of a timeline and of its ancestors, as far back as the archive still records them. */
 function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): string[] {
   const paths = new Set([one.timeline.path]);
   for (const path of paths) {
@@ -168,7 +176,10 @@ function ancestryOf(one: TimelineOverview, all: readonly TimelineOverview[]): st
   return [...paths];
 }
 
-/** Writes a notice of the timeline `path` into each of `others`. A running cluster responds with a heartbeat within one interval. */
+/**
+ * Writes a `notice` heartbeat that announces the timeline `path` into each of `others`. A running cluster responds with a
+ * heartbeat within one upload interval.
+ */
 export async function announceTimeline(path: string, others: readonly TimelineOverview[]): Promise<void> {
   for (const { timeline } of others) {
     const newest = await newestHeartbeat(timeline);
@@ -176,7 +187,10 @@ export async function announceTimeline(path: string, others: readonly TimelineOv
   }
 }
 
-/** Makes the clusters and replicas of these timelines compare the timelines again, without announcing a new one. */
+/**
+ * Sends a `notice` heartbeat to each of these timelines, which makes their clusters and replicas compare the timelines again. No
+ * new timeline is announced.
+ */
 export async function alertTimelines(others: readonly TimelineOverview[]): Promise<void> {
   for (const other of others) await announceTimeline(other.timeline.path, [other]);
 }

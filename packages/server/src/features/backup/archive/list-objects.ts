@@ -1,4 +1,4 @@
-/** Iterates over a listing of any length. */
+/** Iterates over the objects in a folder of an object store, however many pages the listing has. */
 import type { ObjectInfo, ObjectStore } from "../../../ports/index.ts";
 
 const limit = 1000;

@@ -11,10 +11,16 @@ import type { Timeline } from "./timeline.ts";
 /** The point to restore. Without a revision, a time or an index it is the newest one. */
 export interface ArchiveTarget {
   readonly timeline?: string | undefined;
-  /** The revision to restore, in the last state that had it. Changes to users, leases and v2 keys do not increase the revision. */
+  /**
+   * The revision to restore. Changes to users, leases and v2 keys do not increase the revision, so several states can have the
+   * same one. The last of them is restored.
+   */
   readonly toRevision?: number | undefined;
   readonly toTimeMs?: number | undefined;
-  /** The index of the last entry to apply. Unlike a revision or a time, it means the same state while the archive grows. */
+  /**
+   * The index of the last entry to apply. Unlike a revision or a time, an index always identifies the same state, even as the
+   * archive grows.
+   */
   readonly toIndex?: number | undefined;
   /** If set, `toRevision` must be part of this cluster's history. */
   readonly cluster?: ClusterIdentity | undefined;
@@ -28,7 +34,7 @@ export interface RestorePlan {
   readonly end: ArchivePoint;
   /** The time up to which the timeline is known to be complete. */
   readonly completeAtMs: number;
-  /** Set if the target is a time: the entries up to this index precede that time, whatever their timestamps say. */
+  /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
   /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];

@@ -1,6 +1,7 @@
 /**
- * Finds where a time falls in a timeline. The order of the log is certain, and its times are not: a time that steps back shows that a
- * clock was ahead before the step, or behind after it. The times of that episode are corrected before they are compared with the target.
+ * Finds where a target time falls in a timeline. The order of the log is reliable, but its timestamps are not: a timestamp that
+ * steps back shows that a clock was ahead before the step, or behind after it. The timestamps of that period are corrected before
+ * they are compared with the target.
  */
 import { isArchiveDamage } from "./archive-error.ts";
 import type { TimelineOverview } from "./lineage.ts";
@@ -13,11 +14,11 @@ export interface ClockEpisode {
   readonly offsetMs: number;
 }
 
-/** The part of a timeline that precedes a time. */
+/** The part of a timeline that precedes a restore's target time. */
 export interface TimeLocation {
-  /** The checkpoints that precede the time, oldest first. */
+  /** The checkpoints that precede the target time, oldest first. */
   readonly checkpoints: readonly CheckpointInfo[];
-  /** The entries up to this index precede the time, whatever their timestamps say. */
+  /** All entries up to this index count as earlier than the target time, whatever their timestamps say. */
   readonly throughIndex: number;
   /** A message for the operator, set if a wrong clock makes the result an estimate. */
   readonly warning: string | undefined;
@@ -37,7 +38,7 @@ export async function locateTime(overview: TimelineOverview, timeMs: number): Pr
   for (const segment of new Set(positions.map((at) => points.slice(at).find(isSegment)))) {
     if (segment === undefined) continue;
     const content = await timeline.read(segment).catch((error: unknown) => {
-      // The replay reports the damage, if it needs that segment.
+      // Ignore a corrupt segment here. The replay reports the corruption if it needs that segment.
       if (!isArchiveDamage(error)) throw error;
     });
     points = points.concat(content?.stamps.slice(0, -1) ?? []).sort((a, b) => a.index - b.index);
@@ -58,7 +59,7 @@ function isSegment(point: ArchivePoint | undefined): point is SegmentInfo {
   return point !== undefined && "firstIndex" in point;
 }
 
-/** Returns the checkpoints and the ends of the segments that can decide where a time falls, in the order of the log. */
+/** Returns, in log order, the checkpoints and segment ends that are needed to decide where `timeMs` falls in the timeline. */
 async function pointsAround({ timeline, checkpoints, end }: TimelineOverview, timeMs: number): Promise<ArchivePoint[]> {
   const isOrdered = checkpoints.every((one, at) => one.timeMs <= (checkpoints[at + 1] ?? end).timeMs);
   const before = checkpoints.findLastIndex((checkpoint) => checkpoint.timeMs <= timeMs);
@@ -94,9 +95,9 @@ export function cutAt(
 }
 
 /**
- * Returns the period of clock error that explains why `times[at]` is earlier than the time before it.
- * A clock that was ahead has jumped forward earlier, and a clock that is behind jumps forward
- * later. If both jumps can be found, the explanation that leaves less time in doubt wins.
+ * Returns the period of clock error that explains why `times[at]` is earlier than `times[at - 1]`. Either the clock was ahead, and
+ * there is a forward jump before `at`; or it fell behind, and there is a forward jump after `at`. If both jumps are found, the
+ * explanation with the shorter period of uncertainty is chosen.
  */
 function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeMs: number }): ClockEpisode {
   const stepMs = times[at - 1]! - times[at]!;
@@ -107,7 +108,8 @@ function episodeAt(times: readonly number[], { at, timeMs }: { at: number; timeM
   const aheadMs = times[at]! - (times[first - 1] ?? Number.NEGATIVE_INFINITY);
   const behindMs = (times[last + 1] ?? Number.POSITIVE_INFINITY) - times[at - 1]!;
 
-  // Without a jump, the clock was wrong from the start or until the end. Trust the side of the step that contains the target.
+  // If there is no forward jump, the clock was wrong from the start or until the end. In that case, trust the side of the backward
+  // step that contains the target.
   const hasJump = first > 0 || last + 1 < times.length;
   const wasAhead = hasJump ? aheadMs <= behindMs : timeMs < times[0]! || timeMs >= times[at - 1]!;
   return wasAhead ? { first, last: at - 1, offsetMs: stepMs } : { first: at, last, offsetMs: -stepMs };

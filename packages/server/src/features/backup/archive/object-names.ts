@@ -13,7 +13,7 @@
 export interface ArchivePoint {
   readonly index: number;
   readonly revision: number;
-  /** Unix milliseconds, by the clock of the member that uploaded it. */
+  /** The time of the point in Unix milliseconds, by the clock of the member that uploaded it. */
   readonly timeMs: number;
 }
 

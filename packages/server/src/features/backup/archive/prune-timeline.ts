@@ -39,7 +39,8 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
 
   for (const upload of uploads.map((folder) => parseCheckpointName(`${path}/checkpoints/${folder}.checkpoint`))) {
     if (upload === undefined || kept.some(({ name }) => name === upload.name)) continue;
-    // Any other upload may be in progress on another member, which would then write a manifest for deleted parts.
+    // Delete only the parts of expired, very old or failed uploads. Any other upload may be in progress on another member, which would
+    // then write a manifest for deleted parts.
     const isExpired = expired.some(({ name }) => name === upload.name);
     if (isExpired || upload.timeMs < nowMs - uploadMsMax || failedCheckpoints.includes(upload.name)) {
       count += await deleteFolder(store, partsFolder(upload.name));
@@ -57,9 +58,9 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
 }
 
 /**
- * Returns the checkpoints that are proven to be older than the retention window. A wall clock may have been wrong when it stamped
- * one, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one interval is
- * subtracted from the resulting age as a safety margin.
+ * Returns the checkpoints that are certainly older than the retention window. The wall clock may have been wrong when a checkpoint
+ * got its timestamp, or be wrong now. So the time between two checkpoints counts for at most the snapshot interval, and one
+ * interval is subtracted from the resulting age as a safety margin.
  */
 function beforeWindow(checkpoints: readonly CheckpointInfo[], pruning: Pruning): CheckpointInfo[] {
   const { nowMs, retentionMs, snapshotIntervalMs, knownForMs } = pruning;
@@ -103,7 +104,10 @@ export function obsoleteTimelines(
   }
 }
 
-/** Deletes a whole timeline, and returns the number of objects. Heartbeats go last, so an interruption keeps its lineage. */
+/**
+ * Deletes a whole timeline, and returns the number of objects deleted. Heartbeats are deleted last, so that the timeline's
+ * relations to other timelines survive an interruption.
+ */
 export async function deleteTimeline({ store, path }: Timeline): Promise<number> {
   let count = 0;
   for (const kind of ["checkpoints", "parts", "segments", "heartbeats"])

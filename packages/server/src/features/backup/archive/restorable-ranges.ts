@@ -5,7 +5,7 @@ import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
 /** A checkpoint and the unbroken run of segments after it, up to the next checkpoint. */
 export interface RestorableRange {
   readonly checkpoint: CheckpointInfo;
-  /** The newest point that the run reaches. */
+  /** The newest point that the unbroken run of segments reaches. */
   end: ArchivePoint;
   segmentCount: number;
   /** Whether entries after `end` are missing, although the timeline has later ones. */

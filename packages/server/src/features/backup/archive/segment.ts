@@ -77,7 +77,7 @@ export function encodeSegment({ previous, entries, stamps }: Segment): Uint8Arra
   return bytes;
 }
 
-/** An array, and a view of the same bytes. */
+/** A byte array, and a `DataView` of the same bytes. */
 export interface EntryBuffer {
   readonly bytes: Uint8Array;
   readonly view: DataView;

@@ -23,7 +23,7 @@ export class MemoryObjectStore implements ObjectStore {
   readonly objects: Map<string, Uint8Array>;
   /** Runs around each operation, to delay it or to fail it before or after it takes effect. */
   intercept: <Result>(operation: ObjectOperation, act: () => Result) => Promise<Result> = async (_, act) => act();
-  /** Returns the IDs in the client's key files. Objects are only marked with a key, not encrypted. */
+  /** Returns the IDs of the keys in this simulated client's key files. Objects are only marked with a key ID, not really encrypted. */
   readKeys: () => readonly string[] = () => [];
   #keyIds: readonly string[] | undefined;
   #isClosed = false;

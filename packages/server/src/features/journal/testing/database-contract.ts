@@ -4,7 +4,7 @@ import type { OpenDigest } from "../../../ports/index.ts";
 import { sha256 } from "../batch.ts";
 import { type AppendRequest, type JournalDatabase, JournalUnavailableError } from "../database.ts";
 
-/** The implementation of the port that is under test. */
+/** The implementation of `JournalDatabase` that is under test. */
 export interface JournalDatabaseSubject {
   readonly openDigest: OpenDigest;
   /** Connects one more server to the database, which is empty at first. */
@@ -170,7 +170,7 @@ const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
   },
 };
 
-/** The cases of the contract. Each needs an empty database of its own. */
+/** The test cases that every `JournalDatabase` implementation must pass. Each needs its own empty database. */
 export const journalDatabaseContract = Object.entries(checks).map(([name, check]) => ({
   name,
   run: async (subject: JournalDatabaseSubject) => check(await setUp(subject)),

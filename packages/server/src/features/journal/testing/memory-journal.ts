@@ -25,7 +25,10 @@ type Hint = Parameters<Parameters<JournalDatabase["onHint"]>[0]>[0];
 
 /** One server's connection to the database. */
 export interface JournalLink {
-  /** Runs the operation at most once, at any time, and resolves with its result or rejects with `JournalUnavailableError`. */
+  /**
+   * Simulates the transport of an operation: runs it at most once, at any time, and resolves with its result or rejects with
+   * `JournalUnavailableError`.
+   */
   carry<T>(operation: () => T): Promise<T>;
   /** Delivers a hint by calling `deliver`, or drops it. Absent for a server that has to poll. */
   readonly carryHint?: ((deliver: () => void) => void) | undefined;
