@@ -6,7 +6,10 @@ const { existsSync, writeFileSync } = require("node:fs");
 const { basename, join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");
 
-/** Runs the command `name`. Unless `isShortLived` is set, it is a server, and V8 is tuned once it emits `settled` on the process. */
+/**
+ * Runs the command `name`. Unless `isShortLived` is set, the command is a server, and V8 is tuned when the server emits the
+ * `settled` event on `process`.
+ */
 module.exports = function launch(name, { isShortLived = false } = {}) {
   const bundle = join(__dirname, "../dist", `${name}.cjs`);
   if (!existsSync(bundle)) {
@@ -15,13 +18,13 @@ module.exports = function launch(name, { isShortLived = false } = {}) {
     return;
   }
 
-  // The heap was sized from this flag when Node started. V8 accepts the precompiled code of Node's own modules only while all flags have
-  // their defaults, and compiling those again would take as long as the rest of the start.
+  // Reset this flag to its default; Node has already used it to size the heap. V8 accepts the precompiled code of Node's own modules
+  // only while all flags have their defaults, and compiling those modules again would take as long as the rest of startup.
   setFlagsFromString("--max-semi-space-size=0");
 
   if (!isShortLived) {
     setProcessName("etcd");
-    // Tuning changes a V8 flag, which makes V8 reject Node's precompiled code, so it waits until startup is over.
+    // Tune V8 only after startup, because tuning changes a V8 flag, which makes V8 reject Node's precompiled code.
     process.once("settled", tuneForServing);
   }
 
@@ -40,7 +43,7 @@ function setProcessName(name) {
   const [, script = name, ...args] = process.argv;
   process.title = [basename(script) === name ? script : name, ...args].join(" ");
 
-  // Setting the title has also overwritten the short name (`comm`) with the title's first 15 bytes.
+  // Restore the short process name (`comm`), which setting the title has overwritten with the title's first 15 bytes.
   try {
     writeFileSync("/proc/self/comm", name);
   } catch {

@@ -1,4 +1,4 @@
-// Settings that change without a restart. Reading them is a local lookup, and works during an outage of the cluster.
+// Example: settings that change without a restart. Reading them is a local lookup, and works during an outage of the cluster.
 import { EtcdClient } from "etcd-ts";
 
 const client = new EtcdClient({ endpoints: process.env.ETCD_ENDPOINTS ?? "http://127.0.0.1:2379" });

@@ -51,7 +51,7 @@ try {
   const rounds: [off: Round, on: Round][] = [];
   for (let round = 0; round <= numberOption(options, "rounds", 7); round++)
     rounds.push([await runRound(clusters[0]!), await runRound(clusters[1]!)]);
-  // The first round warms the servers up.
+  // Discard the first round, which only warms up the servers.
   rounds.shift();
   for (const [side, name] of ["off", "on"].entries()) {
     const figure = (field: keyof Round) => median(rounds.map((pair) => pair[side]![field]))!;

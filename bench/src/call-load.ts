@@ -48,7 +48,7 @@ class Throttle {
     this.#intervalMs = 1_000 / perSecond;
   }
 
-  /** Calls `run` at the next scheduled time, which is also when the request's latency starts to count. */
+  /** Calls `run` at the next scheduled time, and passes it the time from which the request's latency is measured. */
   wait(run: (dueMs: number) => void): void {
     const dueMs = this.#dueMs;
     this.#dueMs += this.#intervalMs;

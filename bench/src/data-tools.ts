@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- data [--keys 1000000] [--go-etcdctl BINARY] [--exec BINARY]`: the time and peak memory of `import`, `export`,
- * `diff` and `ls`, at a tenth of the keys and at all of them, and the rate of Go's `make-mirror` between two of the same servers.
+ * `npm run bench -- data [--keys 1000000] [--go-etcdctl BINARY] [--exec BINARY]`: measures the duration and peak memory of
+ * `import`, `export`, `diff` and `ls`, with a tenth of the keys and with all of them. It also measures the copy rate of Go's
+ * `make-mirror` between two servers of the same kind.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";

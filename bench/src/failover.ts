@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- failover`: what clients on the surviving members see when the leader of three is killed or frozen, and during
- * rolling restarts. The clients never retry. See bench/README.md.
+ * `npm run bench -- failover`: measures what clients of the surviving members experience when the leader of a three-member cluster
+ * is killed or frozen, and during rolling restarts. The clients never retry. See bench/README.md.
  */
 import {
   isInstalled,
@@ -22,11 +22,11 @@ export type FailoverCounts = Readonly<Record<"kills" | "freezes" | "restarts", n
 export interface FailoverResult extends WriteCounts {
   /** The number and kind of the events, such as "20 leader kills". */
   readonly events: string;
-  /** The latency of the slowest write during each event, as the median over all events. */
+  /** The median, over all events, of the latency of the slowest write during an event. */
   readonly medianSlowestMs: number;
 }
 
-/** One kind of event, and how to cause it. */
+/** One kind of failure or restart, and the function that causes it. */
 interface Scenario {
   readonly name: keyof FailoverCounts;
   readonly title: string;
@@ -63,7 +63,7 @@ export async function main(args: readonly string[], ourBinary: string): Promise<
   return ours.errors.length + ours.appliedTwice + ours.lost === 0 ? 0 : 1;
 }
 
-/** Runs the events on one fresh cluster. Returns a result for each kind whose count is not 0. */
+/** Runs each failure scenario `counts[name]` times on one fresh cluster. Returns a result for each scenario whose count is not 0. */
 export async function measureFailover(binary: string, counts: FailoverCounts): Promise<FailoverResult[]> {
   const cluster = await startCluster(binary, { members: 3 });
   const results: FailoverResult[] = [];

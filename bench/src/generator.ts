@@ -20,7 +20,7 @@ export interface Job {
   /** The members' endpoints, over which connections are spread evenly. */
   readonly endpoints: readonly string[];
   readonly load: Load;
-  /** Whether to put every key of the load first. */
+  /** Whether to write every key that the load uses before the load starts. */
   readonly fill: boolean;
   /** Duration of the measurement. If it is 0, the initial puts of all keys are measured instead. */
   readonly seconds: number;
@@ -37,7 +37,7 @@ export type Report =
 
 const fillClients = 256;
 
-/** Sends a report and resolves when the parent has it, because exiting earlier could lose it. */
+/** Sends a report to the parent process, and resolves once it has been sent, because exiting earlier could lose it. */
 function tell(report: Report): Promise<void> {
   return new Promise((resolve) => process.send?.(report, undefined, {}, () => resolve()));
 }

@@ -9,7 +9,7 @@ import type { LoadClient } from "./load-client.ts";
 
 const clock = new NodeClock();
 
-/** A clock that flushes encoded data as soon as the current task ends. */
+/** A clock that runs end-of-turn callbacks with `process.nextTick`, so that encoded data is flushed as soon as the current task ends. */
 export const hastyClock: WireClock = {
   nowMs: () => clock.nowMs(),
   setTimer: (delayMs, run) => clock.setTimer(delayMs, run),
@@ -17,7 +17,7 @@ export const hastyClock: WireClock = {
   afterTurn: (run) => process.nextTick(run),
 };
 
-/** Wraps a client so that it starts each unary call in a separate task, like Go clients that each run in their own goroutine. */
+/** Wraps a client so that it starts each unary call in a separate event loop task, like Go clients that each run in their own goroutine. */
 export function oneByOne(client: LoadClient): LoadClient {
   return { ...client, unary: (path, request, done) => void setImmediate(() => client.unary(path, request, done)) };
 }
@@ -84,7 +84,7 @@ export class PingingStream implements ByteStream {
   }
 }
 
-/** Finds the DATA frames and ping acknowledgements in a stream of chunks. */
+/** Finds the HTTP/2 DATA frames and ping acknowledgements in a stream of chunks. */
 export class FrameScan {
   #header = new Uint8Array(frameHeaderBytes);
   #headerBytes = 0;

@@ -56,7 +56,7 @@ export class Http1Connection {
   }
 }
 
-/** Returns whether a response is complete, by its length or its last chunk. */
+/** Returns whether an HTTP response is complete, judging by its Content-Length or its final chunk. */
 function isWhole(response: Buffer): boolean {
   const at = response.indexOf(headEnd);
   if (at < 0) return false;

@@ -24,7 +24,7 @@ export class LatencyHistogram {
     this.#count++;
   }
 
-  /** The latency that the given share (0 to 1) of all samples does not exceed; 0 without samples. */
+  /** Returns the latency that the fraction `share` (0 to 1) of all samples does not exceed, or 0 if there are no samples. */
   percentileMs(share: number): number {
     let left = Math.ceil(this.#count * share);
     if (left === 0) return 0;

@@ -46,7 +46,7 @@ export interface Load {
   readonly perSecond?: number | undefined;
   /** Whether to put all keys before measuring. */
   readonly filled?: boolean;
-  /** A multiplier for the warm-up time; default: 1. */
+  /** A multiplier for the duration of the unmeasured warm-up. Default: 1. */
   readonly unmeasuredTimes?: number;
   /** Whether every round is measured from the servers' first request on, without a warm-up. */
   readonly isCold?: boolean;
@@ -195,7 +195,7 @@ export const loads: readonly Load[] = [
   { ...goGet, name: "go-get-256", about: "get, 256 clients as in Go, 3 members", connections: 100, clients: 256 },
 ];
 
-/** Measurements on one big store, filled once because that takes long; `keyCount` is set by the run. */
+/** The measurements that share one big store, which is filled only once because filling takes long. `keyCount` is set by the run. */
 export const bigStoreLoads = {
   fill: { ...put, name: "fill-1m", about: "fill, 1,000 clients", connections: 50, clients: 1_000, filled: true },
   memory: { name: "memory-1m", about: "memory after the fill" },

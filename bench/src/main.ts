@@ -57,7 +57,10 @@ export async function measureLoad(load: Load, measuring: Measuring): Promise<Row
   return rowOf(load.name, rounds);
 }
 
-/** Returns, for each round, whether it reads the members' counters. Only an extra last round does, because reading delays requests. */
+/**
+ * Returns one boolean per round: whether the round reads the members' counters. If counters were requested, only an extra last
+ * round reads them, because reading them delays requests.
+ */
 function roundsOf({ effort, onCounts }: Measuring): boolean[] {
   const timed = new Array<boolean>(effort.rounds).fill(false);
   return onCounts === undefined ? timed : [...timed, true];

@@ -24,7 +24,7 @@ export interface Figures {
 export interface Measurement {
   readonly figures: Figures;
   readonly generatorBusy: number;
-  /** The members' counters before and after the window, if they were requested. */
+  /** The members' counters before and after the measurement window, if they were requested. */
   readonly counted?: CountedWindow | undefined;
 }
 
@@ -45,7 +45,10 @@ function sumOf(pids: readonly number[], figure: (pid: number) => number): number
   return pids.reduce((sum, pid) => sum + figure(pid), 0);
 }
 
-/** Runs a job in a load generator process and returns its figures. Rejects if a request failed, because that invalidates them. */
+/**
+ * Runs a job in a load generator process and returns its measurements. Rejects if a request failed, because a failure invalidates
+ * the measurements.
+ */
 export async function measure(
   target: Target,
   { counts = false, ...job }: Omit<Job, "endpoints"> & { readonly counts?: boolean },

@@ -11,13 +11,13 @@ export interface Row {
   readonly ours: Figures;
   readonly etcd: Figures;
   readonly ratio: Figures;
-  /** The servers for which the generator saturated a core in the median round. They may be faster than reported. */
+  /** The servers for which the load generator saturated a CPU core in the median round. These servers may be faster than reported. */
   readonly generatorBound: readonly string[];
 }
 
 const names = ["throughput", "p50Ms", "p99Ms", "cpuUsPerOp", "rssMb"] as const satisfies readonly (keyof Figures)[];
 
-/** The CPU share at which the generator counts as the bottleneck. */
+/** The fraction of a CPU core at which the load generator counts as the bottleneck. */
 const busyMost = 0.9;
 
 /** Returns the row for one load: each server's medians over all rounds, and their ratios. */

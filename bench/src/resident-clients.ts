@@ -1,6 +1,6 @@
 /**
- * The clients that a real cluster always has: watchers, and the holder of a lease. Without them etcd-ts may fsync on its event loop,
- * which is faster than what real clusters get.
+ * Simulates the clients that a real cluster always has: watchers, and the holder of a lease. Without such clients, etcd-ts may
+ * fsync directly on its event loop, which would make benchmark results better than those of real clusters.
  */
 import {
   LeaseGrantRequest,
@@ -24,7 +24,7 @@ export interface Watcher {
   events: number;
 }
 
-/** A lease that is renewed until `stop`. */
+/** A lease that is kept alive until `stop` is called. */
 export interface HeldLease {
   readonly id: bigint;
   /** Stops renewing. Throws if the lease expired or its keep-alive stream has already ended. */
@@ -79,7 +79,7 @@ export async function holdLease(client: LoadClient, ttlSeconds: number): Promise
   };
 }
 
-/** Gives each member a watcher of keys that nobody writes, and the cluster a lease. Both last until the members stop. */
+/** Adds background clients: an idle watch on each member, and one lease that is kept alive. They last until the members stop. */
 export async function addResidents(endpoints: readonly string[], options: WireOptions = {}): Promise<void> {
   const clients = await Promise.all(endpoints.map((endpoint) => connectWire(endpoint, options)));
   await Promise.all(clients.map((client) => watchPrefix(client, "resident/")));

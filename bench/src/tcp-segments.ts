@@ -1,4 +1,4 @@
-/** Counts the TCP segments with data that processes send, with `ss`. On loopback a small write is one segment. */
+/** Uses the `ss` tool to count the TCP data segments that processes send. On loopback, a small write is one segment. */
 import { execFileSync } from "node:child_process";
 
 /** One end of an established connection, and the number of data segments that it has sent. */
@@ -25,7 +25,7 @@ export function parseSegments(output: string): SentSegments[] {
   });
 }
 
-/** Returns all established connections of this machine; undefined without `ss`. */
+/** Returns the number of segments sent on each established TCP connection of this machine, or undefined if the `ss` tool is unavailable. */
 export function sentSegments(): SentSegments[] | undefined {
   try {
     return parseSegments(

@@ -16,7 +16,7 @@ const wireVarint = 0;
 const wireBytes = 2;
 let position = 0;
 
-/** Scans one encoded WatchResponse; throws on an unexpected wire type. */
+/** Returns the watch ID, `created` flag and event count of an encoded WatchResponse. Throws on an unexpected wire type. */
 export function scanWatchResponse(message: Uint8Array): Readonly<WatchScan> {
   scan.watchId = 0;
   scan.created = false;

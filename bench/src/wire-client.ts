@@ -1,4 +1,4 @@
-/** `LoadClient` on packages/wire. A call costs a few microseconds, which leaves most CPU time to the server. */
+/** Implements `LoadClient` with packages/wire. A call costs a few microseconds, which leaves most CPU time to the server. */
 import type { ConnectionOptions } from "node:tls";
 import { AuthenticateRequest, AuthenticateResponse } from "@etcd-ts/proto";
 import { GrpcClient, Metadata } from "@etcd-ts/wire";

@@ -13,7 +13,7 @@ const sectorBytes = 512;
 /** Interval between readings of the block device's counter. It is long enough to include several backend commits and a compaction. */
 const deviceIntervalMs = 10_000;
 
-/** The mean costs of a member over a period. A figure that this machine cannot measure is NaN. */
+/** The average resource usage of a member over a period. A figure that this machine cannot measure is NaN. */
 export interface Costs {
   readonly seconds: number;
   readonly cpuMs: number;
@@ -27,7 +27,10 @@ export interface Costs {
   readonly backendCommits: number;
   /** KiB written to the block device of the data directories, by any process and by the file system's journal. */
   readonly deviceKib: number;
-  /** `deviceKib` as extrapolated from the median `deviceIntervalMs` interval, to leave out bursts such as WAL preallocation. */
+  /**
+   * An estimate of `deviceKib` without bursts such as WAL preallocation. It is extrapolated from the median of the samples taken
+   * every `deviceIntervalMs`.
+   */
   readonly steadyDeviceKib: number;
 }
 

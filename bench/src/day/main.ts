@@ -26,7 +26,7 @@ export function main(args: string[], ours: string): Promise<number> {
       load,
       rounds: positive("--rounds", values.rounds),
       seconds: positive("--seconds", values.seconds),
-      // The idle period has no clients, so it would be the same with Kubernetes.
+      // Skip the idle period with --kubernetes: it has no clients, so its result would be the same as without that flag.
       measuresIdle: !values["no-idle"] && !values.kubernetes,
     };
 

@@ -11,7 +11,7 @@ const fixedRate = 500;
 /** Time to wait without writes, so that the servers slow down to their idle polling rate. */
 const settleMs = 1_100;
 
-/** Prints one row per number of servers and load. Writes are spread over all servers. */
+/** Prints one table row for each combination of server count and load. Writes are spread over all servers. */
 export async function addServers({ ours, seconds }: Settings): Promise<void> {
   const postgres = await startDatabase({ countsStatements: true });
   const deployment = await Deployment.onDatabase(postgres);

@@ -37,7 +37,7 @@ type Side = (typeof sides)[number];
 /** The names of the compared deployments, which `--only` accepts. */
 export const comparedNames = sides.map(({ name }) => name);
 
-/** Runs the comparison and prints the medians of its rounds. Without kine, its rows are left out. */
+/** Runs the comparison and prints the medians of its rounds. If no kine binary is given, the rows for kine are omitted. */
 export async function compare(settings: Settings): Promise<void> {
   const chosen = sides.filter(
     ({ name, engine }) => settings.wants(name) && (engine !== "kine" || settings.kine !== undefined),

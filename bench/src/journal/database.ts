@@ -1,4 +1,4 @@
-/** The PostgreSQL server of a benchmark, and the work that it has done. CPU time is read from /proc, so it needs Linux. */
+/** Starts the PostgreSQL server of a benchmark, and measures the work that it has done. CPU time is read from /proc, so it needs Linux. */
 import { readFileSync } from "node:fs";
 import { PostgresProcess } from "@etcd-ts/test";
 

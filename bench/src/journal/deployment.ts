@@ -47,7 +47,7 @@ async function serves(endpoint: string): Promise<boolean> {
 export class Deployment {
   readonly servers: Server[] = [];
   readonly clients: LoadClient[] = [];
-  /** The name of the database; empty under Raft. */
+  /** The name of the PostgreSQL database; empty for a Raft cluster. */
   readonly database: string;
   readonly #cleanUp: () => Promise<unknown>;
 

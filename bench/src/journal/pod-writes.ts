@@ -1,6 +1,7 @@
 /**
- * Creates and updates 4 KiB pods with the transactions that kube-apiserver sends. Each pod has one writer, so all must succeed.
- * Writers are spread over the connections, and each sends its next transaction when it has the response to the last one.
+ * Creates and updates 4 KiB pods with the transactions that kube-apiserver sends. Each pod has one writer, so every transaction
+ * must succeed. Writers are spread over the connections, and each sends its next transaction when it has the response to the
+ * previous one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { RangeRequest, RangeResponse, services, WatchCreateRequest, WatchRequest, WatchResponse } from "@etcd-ts/proto";
@@ -9,7 +10,7 @@ import { LatencyHistogram } from "../latency-histogram.ts";
 import { callUnary, type LoadClient } from "../load-client.ts";
 import { prefixRange, writeGuarded } from "../shapes/index.ts";
 
-/** The size of every value that is written. */
+/** The size in bytes of every value that is written. */
 export const valueBytes = 4096;
 /** The maximum number of concurrent writers. */
 export const writersMax = 64;
@@ -119,7 +120,10 @@ export class PodWrites {
     return written;
   }
 
-  /** Checks that a server has as many pods as were created, and that each of a sample has its last acknowledged value. Rejects if not. */
+  /**
+   * Checks that a server has as many pods as were created, and that each pod in a sample has its last acknowledged value. Rejects
+   * otherwise.
+   */
   async verify(client: LoadClient): Promise<void> {
     const pods = this.#pods.flat();
     const range = (request: Partial<RangeRequest>, check: (response: RangeResponse) => boolean) =>

@@ -1,4 +1,4 @@
-/** The options of `npm run bench -- journal`, and the format of its tables. */
+/** The settings of `npm run bench -- journal`, and the functions that print its tables. */
 
 /** The programs to run, and for how long. */
 export interface Settings {

@@ -34,7 +34,8 @@ export function churnTables({ ours }: Settings): Promise<void> {
     printHeading("MB written", "checkpoints", ...tables.map((table) => `${table} MB`));
     for (let row = 1; row <= churn.rows; row++) {
       for (let i = 0; i < churn.compactionsPerRow; i++) {
-        // Batches of one entry stay in the table's own pages, and larger ones go to its TOAST table.
+        // Write with few and with many writers, to exercise both tables: a batch of one entry is stored in the table's own pages, and
+        // larger batches go to its TOAST table.
         await pods.run({ kind: "update", writers: 2, total: churn.writesPerCompaction / 50 });
         await pods.run({ kind: "update", writers: writersMax, total: 0.98 * churn.writesPerCompaction });
         await compact(deployment.clients[0]!, pods.revision);

@@ -36,7 +36,7 @@ export async function runChurn({ binary, quotaBytes, times }: ChurnRun): Promise
     let peakBytes = 0;
     let dueMs = 0;
     await inParallel((times * quotaBytes) / valueBytes, async (i) => {
-      // After a stall the client does not catch up: such a burst alone could exceed the quota within one retention period.
+      // After a stall, do not catch up on the missed writes: the burst alone could exceed the quota within one retention period.
       dueMs = Math.max(dueMs, performance.now() - slackMs) + (1000 * valueBytes) / (rateShare * quotaBytes);
       const earlyMs = dueMs - performance.now();
       if (earlyMs > 0) await sleep(earlyMs);

@@ -27,7 +27,10 @@ export interface ContainerRun {
   readonly bursts: number;
 }
 
-/** Runs the benchmark, prints its figures, and resolves with whether all writes, events and lease renewals got through. */
+/**
+ * Runs the benchmark, prints its figures, and resolves with whether all writes and lease renewals succeeded and all events were
+ * delivered.
+ */
 export async function runContainer(run: ContainerRun): Promise<boolean> {
   const cap = new MemoryCap(run.capBytes);
   let member: ServerProcess | undefined;
@@ -35,7 +38,7 @@ export async function runContainer(run: ContainerRun): Promise<boolean> {
     await member?.kill().then(() => member?.stop());
     cap.remove();
   };
-  // The cgroup and the data directory would outlive an interrupted run.
+  // Clean up on a signal too, because the cgroup and the data directory would otherwise outlive an interrupted run.
   const onSignal = () => void cleanUp().finally(() => process.exit(1));
   process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
   try {
@@ -146,7 +149,10 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
   }).finally(() => client.close());
 }
 
-/** Like `watchGrpc`, but through the JSON gateway. It counts the properties named `kv`, so that it need not parse a very long line. */
+/**
+ * Like `watchGrpc`, but watches through the JSON gateway. It counts events by searching for `kv` properties, to avoid parsing a
+ * very long line.
+ */
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };
   const body = JSON.stringify({ create_request: { ...keys, start_revision: startRevision, prev_kv: true } });

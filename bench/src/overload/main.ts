@@ -37,7 +37,7 @@ async function noisy(options: Options, binary: string): Promise<boolean> {
   const runs = [
     { name: "ours", binary, flags: [], capBytes: undefined },
     { name: "limited", binary, flags: ["--memory-limit", `${limitMib}MiB`], capBytes: limitMib * mebibyte },
-    // Uncapped, etcd takes all the memory of the machine.
+    // Without a cap, Go etcd would use all the memory of the machine.
     { name: "etcd", binary: textOption(options, "etcd", ""), flags: [], capBytes: 4096 * mebibyte },
   ];
   const wanted = textOption(options, "only", "ours,limited,etcd").split(",");

@@ -1,4 +1,7 @@
-/** A real cap on the memory of a process: a cgroup nested in this process's own, so every outer limit still applies. Linux only. */
+/**
+ * Limits the memory of a process with a cgroup. The cgroup is nested in this process's own, so every outer limit still applies.
+ * Linux only.
+ */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
 
 let count = 0;

@@ -53,7 +53,7 @@ export async function runNoisy(run: NoisyRun): Promise<boolean> {
     await cluster.stop();
     for (const cap of caps.splice(0)) cap.remove();
   };
-  // Cgroups and data directories would outlive an interrupted run.
+  // Clean up on a signal too, because the cgroups and data directories would otherwise outlive an interrupted run.
   const onSignal = () => void cleanUp().finally(() => process.exit(1));
   process.on("SIGINT", onSignal).on("SIGTERM", onSignal);
 

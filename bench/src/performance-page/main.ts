@@ -63,7 +63,10 @@ async function writeSection(name: string, options: SectionOptions & { page: stri
   writeFileSync(page, replaceSection(readFileSync(page, "utf8"), { name, content }));
 }
 
-/** Returns a description of the machine and of the Node and etcd versions. The Node is the one on the PATH, which runs the members. */
+/**
+ * Returns a description of the machine and of the Node and etcd versions. The Node version is that of the `node` on the PATH,
+ * which runs the members.
+ */
 function describeSetup(etcd: string): string {
   const versionOf = (program: string) =>
     /\d+\.\d+\.\d+\S*/.exec(execFileSync(program, ["--version"], { encoding: "utf8" }))?.[0];

@@ -1,4 +1,4 @@
-/** The generated sections of docs/performance.md: how each is measured, and its Markdown. */
+/** Defines the generated sections of docs/performance.md: how each is measured, and how it is formatted as Markdown. */
 import { measureBigStore } from "../big-store.ts";
 import { brief, comparisonTable, markdownTable } from "../comparison.ts";
 import { countsTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
@@ -21,7 +21,7 @@ export interface SectionOptions {
   readonly scale: number;
 }
 
-/** The result of measuring a section. */
+/** The result of running the measurements for one section of the performance page. */
 export interface Section {
   /** Paragraphs and tables, in Markdown. */
   readonly blocks: readonly string[];

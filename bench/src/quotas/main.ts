@@ -20,7 +20,7 @@ const encoder = new TextEncoder();
 const prefixOf = (number: number) => `/registry/tenants/tenant-${String(number % ruleCount).padStart(4, "0")}/`;
 const keyOf = (number: number) => encoder.encode(`${prefixOf(number)}key-${number}`);
 
-/** Runs the command and returns its exit code. */
+/** Runs the quota benchmarks and returns the exit code. */
 export async function main(args: string[], ours: string): Promise<number> {
   const text = (preset: string) => ({ type: "string", default: preset }) as const;
   const options = {
@@ -72,7 +72,7 @@ async function comparePuts(
   }
 }
 
-/** Sets quotas and rate limits so that every put of the load counts against one of each, but never exceeds them. */
+/** Sets quotas and rate limits so that every put of the load counts against one quota and one rate limit, but never exceeds either. */
 async function setRules({ endpoint }: ServerProcess): Promise<void> {
   using client = new EtcdClient({ endpoints: endpoint });
   const calls = Array.from({ length: ruleCount }, (_, at) => [
@@ -104,7 +104,7 @@ async function measureUsage(binary: string, { keys, valueBytes }: { keys: number
   try {
     using client = new EtcdClient({ endpoints: server.endpoint });
     await fill(client, { keys, valueBytes });
-    // This waits for the backend to commit the fill.
+    // A physical compaction waits until the backend has committed the keys that `fill` wrote.
     await client.call(KV.Compact, { revision: 1, physical: true });
     const operations = {
       "nothing, for 1 s": () => new Promise((resolve) => setTimeout(resolve, 1_000)),

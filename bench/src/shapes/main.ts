@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- shapes`: compares etcd-ts and Go etcd under production-like loads: mutual TLS, kilobyte values and paginated reads.
- * Each round has fresh clusters, which take turns at every load. See bench/README.md.
+ * `npm run bench -- shapes`: compares etcd-ts and Go etcd under production-like loads: mutual TLS, kilobyte values and paginated
+ * reads. Each round starts fresh clusters, and runs every load on one server and then on the other. See bench/README.md.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -21,7 +21,7 @@ const tableHead = [
 ].join("\n");
 
 type Figures = Partial<Record<(typeof columns)[number], number>>;
-/** The figures of all rounds of one row, for each server. */
+/** The figures of one table row: for each server, a list with one item per round. */
 type Rounds = Figures[][];
 
 /** Runs the command and returns its exit code. `ours` is the default of `--exec`. */

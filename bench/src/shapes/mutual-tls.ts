@@ -1,4 +1,4 @@
-/** Mutual TLS for clients and between members, as kubeadm sets it up. Needs `openssl` on the PATH. */
+/** Sets up mutual TLS for clients and between members, as kubeadm does. Needs `openssl` on the PATH. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,7 +34,8 @@ export async function startWithMutualTls(
   try {
     for (const member of cluster.members) await cluster.spawn(member);
 
-    // Polling /health instead would run HTTP code that these loads never use, in members whose memory is measured.
+    // Wait with a read instead of polling /health. Polling would load HTTP code that these loads never use, and so distort the memory
+    // measurement.
     for (const server of cluster.processes) {
       await eventually("a member serves", async () => !server.alive || read(server.endpoint), startTimeoutMs);
       if (!server.alive) throw new Error(`a member did not start: ${server.output}`);

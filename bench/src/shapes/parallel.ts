@@ -50,7 +50,10 @@ export async function compareParallel(
   return 0;
 }
 
-/** Reads pages with `h2load` and returns their rate, or 0 if aborted. Rejects if data is missing, as `h2load` ignores gRPC errors. */
+/**
+ * Reads pages with `h2load` and returns the pages per second, or 0 if aborted. Rejects if less data arrived than expected, because
+ * `h2load` itself ignores gRPC errors.
+ */
 async function readPages(cluster: ProcessCluster, valueBytes: number, signal?: AbortSignal): Promise<number> {
   const { limit, clients, total } = pages;
   const request = RangeRequest.encode(

@@ -19,7 +19,7 @@ export interface Scenario {
   readonly steps: readonly Step[];
 }
 
-/** The load generator and the size of a run. */
+/** The load generator to use, and the factor that scales the number of requests. */
 export interface ScenarioOptions {
   /** Path of etcd's `benchmark`; without it, our own client sends all loads. */
   readonly tool: string | undefined;
@@ -66,7 +66,7 @@ export function scenariosOf({ tool, scale }: ScenarioOptions): Scenario[] {
   ];
 }
 
-/** Returns the steps that these rows need. A memory row needs all loads before it. */
+/** Returns the steps that must run to produce these table rows. A row that reports memory use needs all the loads that precede it. */
 export function stepsFor({ steps }: Scenario, rows: readonly string[]): Step[] {
   const isWanted = ({ row }: Step) => row !== undefined && rows.includes(row);
   const needed = steps.slice(0, steps.findLastIndex(isWanted) + 1);

@@ -22,7 +22,10 @@ export interface LoadResult {
   readonly p99Ms: number;
 }
 
-/** A load of puts to one key, which each client watches. `total` counts the events. Only `benchmark` sends this load. */
+/**
+ * A load of puts to one key, which each client watches. `total` is the number of events. Only etcd's `benchmark` tool can send
+ * this load.
+ */
 export interface WatchLoad {
   readonly kind: "watch";
   readonly clients: number;

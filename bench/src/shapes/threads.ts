@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- threads`: measures the CPU time per operation of the busiest thread, which limits a member however many cores it has.
- * Go etcd's CPU time divided by that time is the number of cores that Go etcd needs for the same throughput. See bench/README.md.
+ * `npm run bench -- threads`: measures the CPU time per operation of a member's busiest thread, which limits the member's
+ * throughput regardless of the number of cores. Go etcd's CPU time per operation divided by that time is the number of cores that
+ * Go etcd needs for the same throughput. See bench/README.md.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -15,7 +16,10 @@ import { compareParallel } from "./parallel.ts";
 import { runTool, type SimpleLoad, type WatchLoad } from "./simple-load.ts";
 
 const put = { kind: "put", valueBytes: 4096, keyCount: 5000, clients: 64, total: 12_000 } as const;
-/** The rows, in the order in which they run. With several members, a row shows the member with the busiest thread: the leader. */
+/**
+ * The loads to measure, in the order in which they run; each is one table row. With several members, a row shows the member with
+ * the busiest thread, which is the leader.
+ */
 const rows: Readonly<Record<string, { readonly members: number; readonly load: SimpleLoad | WatchLoad }>> = {
   "put-64": { members: 1, load: put },
   "page-500": { members: 1, load: { kind: "page", limit: 500, clients: 8, total: 400 } },
@@ -78,7 +82,10 @@ export async function main(args: string[], ours: string): Promise<number> {
   return 0;
 }
 
-/** Starts a cluster for each side and measures them in turn. The first side is etcd; every other is printed as a row compared with it. */
+/**
+ * Starts a cluster for each of `sides` and measures them in turn. The first side is Go etcd. Each other side is printed as a row
+ * that compares it with Go etcd.
+ */
 async function printRows(
   sides: readonly Side[],
   { members, loads, rounds }: { members: number; loads: readonly (ToolLoad & { name: string })[]; rounds: number },
@@ -118,7 +125,7 @@ async function measure(cluster: ProcessCluster, load: ToolLoad): Promise<Figures
   return { busiestUs, allUs, throughput, anonymousMb: anonymousMbOf(cluster) };
 }
 
-/** Returns the time that each thread of a process has run, by thread ID. */
+/** Returns a map from the ID of each thread of a process to its CPU time in microseconds. */
 function threadTimesUs(pid: number): Map<string, number> {
   const timeOf = (id: string) => Number.parseInt(readFileSync(`/proc/${pid}/task/${id}/schedstat`, "utf8"), 10) / 1000;
   return new Map(readdirSync(`/proc/${pid}/task`).map((id) => [id, timeOf(id)]));

@@ -34,7 +34,7 @@ export function encoded<Request>(codec: RequestCodec<Request>, fields: Partial<R
 /** A cluster, and the connection to its first member that the load uses. */
 export interface LargeStore {
   readonly cluster: ProcessCluster;
-  /** The current connection, which `startAgain` replaces. */
+  /** The current connection to the first member. `startAgain` replaces it. */
   client: LoadClient;
 }
 
@@ -59,7 +59,7 @@ export async function shutDown({ cluster, client }: LargeStore): Promise<void> {
   await Promise.all(cluster.processes.map((server) => server.kill("SIGTERM")));
 }
 
-/** Starts the stopped members again, and reconnects when all serve. */
+/** Restarts the stopped members, and reconnects the client once all of them serve requests. */
 export async function startAgain(store: LargeStore): Promise<void> {
   await store.cluster.runAll();
   store.client = await connectWire(store.cluster.members[0]!.endpoint);
@@ -80,7 +80,7 @@ export async function restartFollower(
   await waitForRevision(follower.process!, (await statusOf(client)).header!.revision);
 }
 
-/** Adds a learner and waits until it has all earlier data. Resolves with a function that removes the learner. */
+/** Adds a learner and waits until it has caught up with the current revision. Resolves with a function that removes the learner. */
 export async function addLearner({ cluster, client }: LargeStore): Promise<() => Promise<void>> {
   const learner = await cluster.plan("learner");
   const { revision } = (await statusOf(client)).header!;
@@ -107,7 +107,10 @@ async function waitForRevision(server: ServerProcess, revision: number): Promise
   }
 }
 
-/** Returns a member's status, or undefined if it does not serve. It opens a new connection, so that no reconnect backoff is timed. */
+/**
+ * Returns a member's status, or undefined if the member is not serving. It opens a new connection, so that the measured time
+ * includes no reconnect backoff.
+ */
 async function probe(endpoint: string): Promise<StatusResponse | undefined> {
   const client = await connectWire(endpoint).catch(() => undefined);
   const status = client && (await statusOf(client).catch(() => undefined));

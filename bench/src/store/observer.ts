@@ -1,4 +1,4 @@
-/** Runs one operation on a cluster and prints its time, the peak memory, and the put latency and leader changes during it. */
+/** Runs one operation on a cluster, and prints its duration, and the peak memory, put latency and leader changes while it ran. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { PutRequest } from "@etcd-ts/proto";
 import { processFigures } from "@etcd-ts/test";
@@ -15,7 +15,7 @@ const columns = [14, 9, 9, 9, 9, 9, 8];
 /** One operation. `run` may resolve with further figures to print. */
 export interface Operation {
   readonly name: string;
-  /** Whether to send puts during the operation and measure their latency. False if the cluster is down during it. */
+  /** Whether to send puts during the operation and measure their latency. It is false for operations that take the cluster down. */
   readonly hasPuts: boolean;
   run(watch: (pid: number) => void): Promise<string | undefined>;
 }

@@ -53,7 +53,7 @@ export interface Run {
   readonly isLive: boolean;
 }
 
-/** Returns a function that produces values: encoded pods, or `kind` random bytes. */
+/** Returns a function that produces values: encoded Kubernetes pods if `kind` is "pods", and otherwise `kind` random bytes. */
 export function valuesOf(kind: "pods" | number): Data["valueOf"] {
   if (kind === "pods") {
     const pods = Array.from({ length: distinctPods }, (_, n) => encodePod(n * 7));
@@ -63,7 +63,7 @@ export function valuesOf(kind: "pods" | number): Data["valueOf"] {
   return (n) => noise.subarray(n % 65_536, (n % 65_536) + kind);
 }
 
-/** The operations by name. `fill` comes first, and `restore` needs the file of `save`. */
+/** Map from an operation's name to the function that runs it. `fill` must run first, and `restore` needs the file that `save` writes. */
 export const operations: Readonly<Record<string, (run: Run) => Promise<void>>> = {
   fill: (run) =>
     observe(run.store, {

@@ -49,7 +49,7 @@ test("bucket() opens nested buckets, and returns undefined for a plain or missin
 
 test("open() uses the newer of the two meta pages, and falls back to the older if the newer is corrupt", async () => {
   const bytes = recordedFile("bbolt-1.4.3-pages-4k");
-  // The last transaction is the fourth. Its number is even, so it is in the first meta page.
+  // The file's last transaction has the ID 4. That is even, so its metadata is in the first meta page, which the lines below modify.
   bytes[100] = 0;
   const whole = await BoltFile.open(sourceOf(bytes));
   bytes[60]! ^= 1;
@@ -59,7 +59,7 @@ test("open() uses the newer of the two meta pages, and falls back to the older i
   assert.equal(await round(older), "value 0 of round 1");
 });
 
-/** Returns the buckets and keys of the recorded bbolt files, as `readWhole` lists them. */
+/** Returns the expected buckets and keys of the bbolt files in `testdata/`, as `readWhole` lists them. */
 function expectedLines(): string[] {
   const numbered = (count: number, digits: number) =>
     Array.from({ length: count }, (_, i) => `${i}`.padStart(digits, "0"));

@@ -12,10 +12,13 @@ const pageSizesBytes = Array.from({ length: 16 }, (_, i) => 1024 << i);
 export class BoltFile {
   readonly #meta: Meta;
   readonly #reader: PageReader;
-  /** The bucket whose entries are the buckets of the file. */
+  /** The root bucket, whose entries are the file's top-level buckets. */
   readonly root: BoltBucket;
 
-  /** Reads the meta pages. Throws `BoltCorruptionError` if neither is valid, or the file is shorter than they declare. */
+  /**
+   * Opens a file by reading its two meta pages. Throws `BoltCorruptionError` if neither is valid, or if the file is shorter than
+   * they declare.
+   */
   static async open(source: BoltSource): Promise<BoltFile> {
     const meta = await newestMeta(source);
     const size = await source.sizeBytes();

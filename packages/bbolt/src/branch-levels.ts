@@ -6,13 +6,16 @@
  */
 import type { Child } from "./page.ts";
 
-/** The minimum number of children of a branch. When a full branch is written, this many are carried over to the next one. */
+/**
+ * The minimum number of children of a branch. When a full branch is written, this many of its children are carried over to the
+ * next branch.
+ */
 const childrenMin = 2;
 
-/** The sizes of branch pages, and the function that writes one. */
+/** The size calculations for branch pages, and the function that writes a branch page. */
 export interface BranchPages {
   readonly pageSizeBytes: number;
-  /** The size of a branch page that has no children. */
+  /** The size in bytes of a branch page that has no children. */
   readonly headBytes: number;
   /** Returns the number of bytes that a child with this key occupies in its branch page. */
   childBytes(key: Uint8Array, isFirst: boolean): number;

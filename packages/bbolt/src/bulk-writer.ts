@@ -22,7 +22,7 @@ export interface FileLayout {
 
 /** The page size, layout and destination of the file. */
 export interface BulkWriterOptions {
-  /** The size of a page. Default: 4096, as in etcd on common platforms. */
+  /** The size of a page in bytes. Default: 4096, as in etcd on common platforms. */
   readonly pageSizeBytes?: number;
   /** The layout from measuring the same keys, which lets the file be written sequentially. If absent, the meta pages are written last. */
   readonly layout?: FileLayout | undefined;
@@ -62,7 +62,7 @@ export class BulkWriter {
     this.#bucket.tree.add({ key, value, flags: 0 });
   }
 
-  /** Finishes the file. Throws if it differs from the measured layout. */
+  /** Finishes the file and returns its layout. Throws if that differs from the layout measured in advance. */
   finish(): FileLayout {
     this.#finishBucket();
     const rootPage = this.#buckets.finish();

@@ -11,7 +11,10 @@ export interface LeafItem {
   readonly flags: number;
 }
 
-/** The maximum size to which a leaf grows with overflow pages. It grows as long as more than a sixteenth of it would be padding. */
+/**
+ * The maximum size in bytes to which a leaf grows by adding overflow pages. A leaf keeps growing while more than a sixteenth of it
+ * would be padding.
+ */
 const leafBytesMax = 64 * 1024;
 
 export class LeafDraft {

@@ -8,7 +8,7 @@ import { pageHeadBytes, pageKinds, readNumber, writeNumber } from "./page-format
 /** The fields of a meta page that this package uses. */
 export interface Meta {
   readonly pageSizeBytes: number;
-  /** Root page of the tree whose entries are the buckets. */
+  /** The page ID of the root of the tree whose entries are the top-level buckets. */
   readonly rootPage: number;
   /** The ID of the free list's page. Undefined if there is no free list, in which case all unused pages are free. */
   readonly freeListPage: number | undefined;
@@ -80,7 +80,7 @@ export function decodeMeta(page: Uint8Array, offset: number): Meta | BoltCorrupt
   };
 }
 
-/** 64-bit FNV-1a of the fields before the checksum. */
+/** Returns the 64-bit FNV-1a hash of the meta page's fields that precede the checksum. */
 function checksumOf(page: Uint8Array): bigint {
   let hash = 0xcbf29ce484222325n;
   for (const byte of page.subarray(at.magic, at.checksum)) {

@@ -17,24 +17,24 @@
 /** The values of the `kind` field in a page's header. */
 export const pageKinds = { branch: 1, leaf: 2, meta: 4, freeList: 16 } as const;
 
-/** The size of a page's header, which precedes its first element. */
+/** The size in bytes of a page's header, which precedes its first element. */
 export const pageHeadBytes = 16;
-/** The size of a branch or leaf element, without its key and value. */
+/** The size in bytes of a branch or leaf element, without its key and value. */
 export const elementBytes = 16;
-/** The size of a bucket's header (root page and sequence). An inline page follows the header. */
+/** The size in bytes of a bucket's header (root page and sequence). In an inline bucket, the page follows the header. */
 export const bucketHeadBytes = 16;
 /** The flag of an element whose value is a bucket. */
 export const bucketFlag = 1;
-/** The page size of etcd's files on common platforms. */
+/** The page size in bytes of etcd's files on common platforms. */
 export const usualPageBytes = 4096;
-/** The maximum key size in bbolt. */
+/** The maximum size in bytes of a key in bbolt. */
 export const keyBytesMax = 32768;
-/** The maximum value size in bbolt. */
+/** The maximum size in bytes of a value in bbolt. */
 export const valueBytesMax: number = 2 ** 31 - 2;
 
 const high = 2 ** 32;
 
-/** Reads an unsigned 64-bit number. Above 2^53 it is approximate, but larger than any valid value in a file. */
+/** Reads an unsigned 64-bit number. A result above 2^53 is approximate, which is harmless because no valid file contains such a value. */
 export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * high;
 }

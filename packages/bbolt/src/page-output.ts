@@ -6,7 +6,7 @@
 /** Receives the next bytes of a file, which are valid only during the call. */
 export type WriteBytes = (bytes: Uint8Array, position: number) => void;
 
-/** The maximum size of a chunk passed to `write`. It equals the size of one message in etcd's snapshot stream. */
+/** The maximum size in bytes of a chunk passed to `write`. It equals the size of one message in etcd's snapshot stream. */
 const chunkBytes = 32 * 1024;
 
 export class PageOutput {
@@ -26,7 +26,7 @@ export class PageOutput {
     this.#chunk = new Uint8Array(write === undefined ? 0 : chunkBytes);
   }
 
-  /** Whether pages are only counted. */
+  /** Whether this output only counts pages, without writing them. */
   get isMeasuring(): boolean {
     return this.#write === undefined;
   }
@@ -41,7 +41,7 @@ export class PageOutput {
     return Math.max(0, Math.ceil(sizeBytes / this.#pageSizeBytes) - 1);
   }
 
-  /** Writes a page that consists of these parts, and returns its ID. */
+  /** Writes a page that consists of these parts, and returns its page ID. */
   page(parts: readonly Uint8Array[]): number {
     const id = this.#pageCount;
     let sizeBytes = 0;

@@ -1,6 +1,6 @@
 /**
- * Reads the pages of a file. Adjacent pages are read in one call, and the next run is prefetched while the caller
- * processes the current one. Memory is bounded by two runs, or by one page with its overflow.
+ * Reads the pages of a file. A run of adjacent pages is read in one call, and the next run is prefetched while the caller
+ * processes the current one. Memory use is limited to two runs, or to one page with its overflow.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";
@@ -20,9 +20,12 @@ export interface PageSource {
   readonly pageCount: number;
 }
 
-/** The maximum size of adjacent pages that are read in one call. */
+/** Maximum total size in bytes of the adjacent pages that one call reads. */
 const runBytesMax = 1024 * 1024;
-/** The maximum distance between two pages that still count as adjacent. The gap is usually the first page's overflow. */
+/**
+ * The maximum distance in bytes between two pages that still count as adjacent. The gap is usually filled by the first page's
+ * overflow pages.
+ */
 const gapBytesMax = 64 * 1024;
 
 /** A pending read of adjacent pages, which begins at page `first` and covers `ids.slice(start, end)`. */

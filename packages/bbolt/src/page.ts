@@ -5,11 +5,14 @@
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { bucketFlag, compareKeys, elementBytes, pageHeadBytes, pageKinds, readNumber } from "./page-format.ts";
 
-/** One key of a bucket. Both arrays are views of the read buffer, so copy a small one before keeping it for long. */
+/**
+ * One key of a bucket, with its value. Both are views of the read buffer, so copy them before keeping them for long, or they keep
+ * that whole buffer in memory.
+ */
 export interface BoltEntry {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Whether the key names a nested bucket, in which case the value is internal. */
+  /** Whether the key names a nested bucket. If it does, the value is bbolt's internal representation of that bucket. */
   readonly isBucket: boolean;
   /** The file offset of the value in bytes, for corruption reports. */
   readonly offset: number;
@@ -47,7 +50,7 @@ export class Page {
       throw this.#wrong(8, "a branch or leaf page", `kind ${kind}`);
   }
 
-  /** The size of the page, including its overflow pages. */
+  /** The size of the page in bytes, including its overflow pages. */
   get sizeBytes(): number {
     return this.#bytes.length;
   }

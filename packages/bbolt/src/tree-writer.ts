@@ -42,7 +42,7 @@ export class TreeWriter {
     return isSmall ? this.#leaf.finish(0) : undefined;
   }
 
-  /** Writes the remaining pages, and returns the root page. */
+  /** Writes the remaining pages, and returns the ID of the root page. */
   finish(): number {
     if (this.#leaf.count > 0 || this.#branches.isEmpty) this.#finishLeaf();
     return this.#branches.finish()!.page;

@@ -133,7 +133,7 @@ const checkFields = optionsCheck(
   { credentials: "use tls", username: "use auth: { username, password }" },
 );
 
-/** Returns a checked copy of a client's options, with the endpoints as a list. */
+/** Validates a client's options, and returns a copy of them with the endpoints as a list. */
 export function checkClientOptions(options: unknown): ReturnType<typeof checkFields> & { endpoints: string[] } {
   const { endpoints: given } = checkRecord(options, "options");
   const endpoints = typeof given === "string" ? given.split(",") : checkStrings(given, "endpoints");

@@ -43,7 +43,10 @@ export class EtcdClient extends KeyClient {
     this.access = new Access(caller);
   }
 
-  /** Returns a client that authenticates as another user and shares this client's connections. Close both, this one last. */
+  /**
+   * Returns a client that authenticates as another user and shares this client's connections. Both clients must be closed, the
+   * returned one first.
+   */
   as(auth: Identity | undefined): EtcdClient {
     const caller = this.#caller.as(checkIdentity(auth, "auth"));
     return new EtcdClient({ endpoints: caller.endpoints, namespace: this.#keys.prefix }, caller);

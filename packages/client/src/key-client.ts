@@ -44,8 +44,8 @@ export class KeyClient extends KeyValues {
   }
 
   /**
-   * Returns an API for JSON values. With a Standard Schema, such as one of Zod, values are validated and their type is
-   * inferred. Without one, the type argument is trusted: `client.json<Settings>()`.
+   * Returns an API for JSON values. With a Standard Schema, such as a Zod schema, values are validated and their type is inferred.
+   * Without a schema, values are assumed to have the given type: `client.json<Settings>()`.
    */
   json<Input = unknown, Output = Input>(schema?: StandardSchema<Input, Output>): JsonValues<Input, Output> {
     checkSchema(schema);
@@ -57,7 +57,7 @@ export class KeyClient extends KeyValues {
     return Mirror.open(this.#queue, { range, options, decode: (entry) => entry });
   }
 
-  /** Puts a key on a lease, and puts it again whenever the lease is lost or the key is deleted. */
+  /** Puts a key with a lease, and puts it again whenever the lease is lost or the key is deleted. */
   register(key: Bytes, value: Bytes, options: RegistrationOptions = {}): Promise<Registration<Bytes>> {
     return Registration.open(this.#queue, { key, value, options, encode: (item) => copyBytes(item, "value") });
   }
@@ -79,8 +79,8 @@ export class KeyClient extends KeyValues {
   }
 
   /**
-   * Runs code while holding a lock, and releases it afterwards. Once `run` has started, the result or error is always its own:
-   * if the release fails, the client calls `onWarning` and the lock expires with its TTL.
+   * Runs `run` while holding a lock, and releases the lock afterwards. Once `run` has started, this method always settles with the
+   * result or error of `run`. If the release fails, the client calls `onWarning` and the lock expires with its TTL.
    */
   async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: LockOptions): Promise<Result> {
     checkFunction(run, "run");

@@ -224,7 +224,7 @@ test("a write after a reconnect is applied once, whether or not its token is fro
     using client = cluster.client({ auth });
     await client.get("k");
     cluster.restart({ raftIndex });
-    // Lets the client notice the closed connection, without a call that would log in.
+    // Wait for the client to notice the closed connection, without making a call that would log in.
     await new Promise<void>((resolve) => cluster.members.clock.setTimer(5, resolve));
     await client.put("k", "v");
     assert.deepEqual([cluster.counts.puts, cluster.counts.logins], [1, 2]);

@@ -45,7 +45,7 @@ export async function listOf(bucket: BoltBucket): Promise<string[]> {
   return lines;
 }
 
-/** Reads the entire content of a file. */
+/** Checks a bbolt file for corruption, and returns all its buckets and keys as lines of text. */
 export async function readWhole(file: BoltFile): Promise<string[]> {
   await file.check();
   return listOf(file.root);

@@ -1,4 +1,4 @@
-/** The common steps of the administrative calls. */
+/** Sends administrative calls: warns about unused options, and makes the responses serializable as JSON. */
 import type { MethodInfo } from "@etcd-ts/proto";
 import { deeplySerializable } from "../kv/index.ts";
 import { type Caller, type CallOptions, callUsage } from "../rpc/index.ts";

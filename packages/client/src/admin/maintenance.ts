@@ -50,7 +50,7 @@ export class Maintenance {
         }
         break;
       } catch (error) {
-        // After a stale token, the next stream re-authenticates first.
+        // Retry once if the token was stale and no data has arrived yet. The new stream logs in again first.
         const canRetry = error instanceof EtcdError && isStaleToken(error) && this.#caller.hasPassword;
         if (!canRetry || isRetry || leftBytes !== undefined) throw error;
       }

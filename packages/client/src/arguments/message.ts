@@ -1,6 +1,6 @@
 /**
- * Checks of raw requests against their schema. The encoder trusts its input: it would write a string in a bytes field as zeros, and
- * a range from "\0" to "\0" is every key.
+ * Validates raw requests against their protobuf schema. The encoder trusts its input: it would write a string in a bytes field as
+ * zeros, and a range from "\0" to "\0" selects every key.
  */
 import type { FieldInfo, MessageType, MethodInfo } from "@etcd-ts/proto";
 import {
@@ -31,7 +31,7 @@ export function checkedMethod<Request, Response>(
   if (typeof path !== "string" || typeof request?.encode !== "function") {
     throw wrongType("method", { wanted: "a method of `services`, such as services.KV.Put", value: method });
   }
-  // A codec without fields has nothing to check, and may pass encoded bytes through.
+  // A request type without fields needs no validation, and its codec may accept bytes that are already encoded.
   if (request.fields.length === 0) return method;
   const create = (init: unknown = {}): Request => checkMessage(request, { value: init, name: "request", warnings });
   return { ...method, request: { ...request, create } };
@@ -86,7 +86,7 @@ function checkField(field: FieldInfo, { value, name, warnings }: Argument): unkn
   }
 }
 
-/** Clamps an integer to the safe range, as a member does when it decodes a saturating field. */
+/** Clamps an integer to JavaScript's safe range, as a member does when it decodes a protobuf field that is marked as saturating. */
 function saturated(value: unknown): unknown {
   if (!Number.isInteger(value)) return value;
   return Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, value as number));

@@ -1,6 +1,7 @@
 /**
- * Checks of option objects. Unknown properties only cause a warning, because one object is often passed to several calls. The exceptions are
- * names that other etcd clients use: ignoring `ttl` or `prefix` would do something other than the caller meant.
+ * Validates option objects. Unknown properties only cause a warning, because one object is often passed to several calls. The
+ * exceptions are option names from other etcd clients, which are errors: ignoring `ttl` or `prefix` would do something other than
+ * the caller meant.
  */
 import { type Check, checkRecord } from "./values.ts";
 
@@ -9,7 +10,7 @@ type Checks = Readonly<Record<string, Check<unknown>>>;
 /** The type of a validated options object: each option is optional, and has the return type of its check in `Table`. */
 export type Checked<Table extends Checks> = { -readonly [Name in keyof Table]?: ReturnType<Table[Name]> };
 
-/** Returns a checked copy of an options object. `names` lists the options that it knows. */
+/** A function that validates an options object and returns a copy of it. `names` lists the options that the function knows. */
 export type OptionsCheck<Options> = ((options: unknown) => Options) & { readonly names: readonly string[] };
 
 /**

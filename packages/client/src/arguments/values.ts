@@ -1,9 +1,10 @@
 /**
- * Checks of single arguments, for callers without a type checker. Each returns the value in its canonical form, or throws a TypeError
- * for the wrong kind of value and a RangeError for one out of range. Nothing is coerced unless the meaning is certain.
+ * Validates single arguments, for callers without a type checker. Each check returns the value in its canonical form. It throws a
+ * TypeError for the wrong kind of value, and a RangeError for a value out of range. Nothing is coerced unless the meaning is
+ * certain.
  */
 
-/** Returns a value in its canonical form, or throws an error that names the argument. */
+/** A function that validates an argument and returns it in its canonical form, or throws an error that names the argument. */
 export type Check<Value> = (value: unknown, name: string) => Value;
 
 const utf8 = new TextEncoder();
@@ -31,31 +32,31 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === "Uint8Array";
 }
 
-/** Whether a value is an object with named properties: no array, collection, binary data or promise. */
+/** Whether a value is an object with named properties, and not an array, collection, binary data or promise. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !(Symbol.iterator in value) && !isThenable(value);
 }
 
-/** Checks for an object with named properties. */
+/** Returns the value if it is an object with named properties. Throws otherwise. */
 export const checkRecord: Check<Readonly<Record<string, unknown>>> = (value, name) => {
   if (!isRecord(value)) throw wrongType(name, { wanted: "an object", value });
   return value;
 };
 
-/** Checks for a string, which may be empty. */
+/** Returns the value if it is a string, even an empty one. Throws otherwise. */
 export const checkString: Check<string> = (value, name) => {
   if (typeof value !== "string") throw wrongType(name, { wanted: "a string", value });
   return value;
 };
 
-/** Checks for a string that can be sent in a gRPC header. */
+/** Returns the value if it is a string that can be sent in a gRPC header. Throws otherwise. */
 export const checkHeaderValue: Check<string> = (value, name) => {
   const text = checkString(value, name);
   if (!/^[ -~]*$/.test(text)) throw new RangeError(`${name} must be printable ASCII, without a line break`);
   return text;
 };
 
-/** Checks for a list of strings, and copies it. */
+/** Validates a list of strings, and returns a copy of it as an array. */
 export const checkStrings: Check<string[]> = (value, name) => {
   if (typeof value !== "object" || value === null || !(Symbol.iterator in value)) {
     throw wrongType(name, { wanted: "an array of strings", value });
@@ -66,12 +67,12 @@ export const checkStrings: Check<string[]> = (value, name) => {
 /** Encodes a string as UTF-8, or returns a Uint8Array without copying it. The result must be used at once and never changed. */
 export const borrowBytes: Check<Uint8Array> = (value, name) => {
   if (typeof value === "string") {
-    // UTF-8 would turn every lone surrogate into U+FFFD, so that different strings became the same bytes.
+    // Reject lone surrogates. UTF-8 encoding would turn each into U+FFFD, so different strings would become the same bytes.
     if (loneSurrogate.test(value)) throw new RangeError(`${name} contains a lone surrogate, which UTF-8 cannot encode`);
     return utf8.encode(value);
   }
   if (!isBytes(value)) throw wrongType(name, { wanted: "a string or a Uint8Array", value });
-  // A detached (transferred) buffer has length 0. Copying it throws, so it is not mistaken for empty bytes.
+  // Copy an empty array to detect a detached (transferred) buffer, which also has length 0 but throws when it is copied.
   return value.length === 0 ? new Uint8Array(value) : value;
 };
 
@@ -81,14 +82,14 @@ export const copyBytes: Check<Uint8Array> = (value, name) => {
   return bytes === value ? new Uint8Array(bytes) : bytes;
 };
 
-/** Checks for a boolean; 0 and 1 are accepted too. */
+/** Returns the value as a boolean. Accepts true, false, 0 and 1, and throws otherwise. */
 export const checkBoolean: Check<boolean> = (value, name) => {
   if (typeof value === "boolean") return value;
   if (value === 0 || value === 1) return value === 1;
   throw wrongType(name, { wanted: "a boolean", value });
 };
 
-/** Checks for a safe integer, given as a number, a bigint or a decimal string. */
+/** Validates a safe integer, given as a number, a bigint or a decimal string, and returns it as a number. */
 export const checkInteger: Check<number> = (value, name) => {
   if (typeof value !== "number" && typeof value !== "bigint" && !(typeof value === "string" && decimal.test(value))) {
     throw wrongType(name, { wanted: "an integer", value });
@@ -98,14 +99,14 @@ export const checkInteger: Check<number> = (value, name) => {
   return integer;
 };
 
-/** Checks for an integer of 0 or more: a revision, a limit or a TTL. */
+/** Validates a non-negative integer, such as a revision, a limit or a TTL, and returns it as a number. */
 export const checkCount: Check<number> = (value, name) => {
   const count = checkInteger(value, name);
   if (count < 0) throw new RangeError(`${name} must not be negative, but is ${count}`);
   return count;
 };
 
-/** Checks for a 64-bit id, signed or unsigned, given as a bigint, a safe integer or a decimal string. */
+/** Validates a signed or unsigned 64-bit id, given as a bigint, a safe integer or a decimal string, and returns it as a bigint. */
 export const checkId: Check<bigint> = (value, name) => {
   if (typeof value === "number") return BigInt(checkInteger(value, name));
   if (typeof value !== "bigint" && !(typeof value === "string" && decimal.test(value))) {
@@ -116,11 +117,14 @@ export const checkId: Check<bigint> = (value, name) => {
   return id;
 };
 
-/** Checks for a lease or its id, and returns the id. */
+/** Validates that the value is a lease or a lease id, and returns the id. */
 export const checkLease: Check<bigint> = (value, name) =>
   isRecord(value) ? checkId(value["id"], `${name}.id`) : checkId(value, name);
 
-/** Checks for a duration in milliseconds, given as a number or a decimal string. It may be negative or infinite. */
+/**
+ * Validates a duration in milliseconds, given as a number or a decimal string, and returns it as a number. It may be negative or
+ * infinite.
+ */
 export const checkMilliseconds: Check<number> = (value, name) => {
   if (typeof value === "string" && decimal.test(value)) return Number(value);
   if (typeof value !== "number") throw wrongType(name, { wanted: "a number of milliseconds", value });
@@ -128,7 +132,7 @@ export const checkMilliseconds: Check<number> = (value, name) => {
   return value;
 };
 
-/** Checks for an AbortSignal, of this realm or another. */
+/** Returns the value if it is an AbortSignal, even one from another realm. Throws otherwise. */
 export const checkSignal: Check<AbortSignal> = (value, name) => {
   if (!isRecord(value) || typeof value["aborted"] !== "boolean" || typeof value["addEventListener"] !== "function") {
     throw wrongType(name, { wanted: "an AbortSignal", value });

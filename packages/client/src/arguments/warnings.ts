@@ -30,12 +30,18 @@ export class Warnings {
     this.#wantsNotices = wantsNotices;
   }
 
-  /** Reports something that needs no action, or that an error will explain. It is dropped unless the user has set `onWarning`. */
+  /**
+   * Reports a problem that needs no action, or that a later error will explain. The message is dropped unless the user has set
+   * `onWarning`.
+   */
   notice(message: string): void {
     if (this.#wantsNotices) this.warn(message);
   }
 
-  /** Reports each message that was not reported before. An error from the listener becomes an unhandled rejection, and fails no call. */
+  /**
+   * Reports each message that was not reported before. If the listener throws, the error becomes an unhandled rejection and does
+   * not fail the client's call.
+   */
   warn(...messages: readonly string[]): void {
     for (const message of messages) {
       if (this.#reported.has(message)) continue;

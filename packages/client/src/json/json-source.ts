@@ -1,4 +1,7 @@
-/** JSON as a tree that keeps the text of its scalars, so that a number which JavaScript would round is written back exactly. */
+/**
+ * Represents JSON as a tree that keeps the source text of its scalars, so that a number which JavaScript would round is written
+ * back exactly.
+ */
 
 /** A node of a JSON tree: the original JSON text of a scalar, or an array or object of nodes. */
 export type Source = string | readonly Source[] | { readonly [name: string]: Source };
@@ -33,7 +36,10 @@ export function isContained(part: Source, whole: Source | undefined): boolean {
   return Object.entries(part).every(([name, child]) => isContained(child, children.get(name)));
 }
 
-/** Whether `after` contains, anywhere, every field name of `before` and every number long enough for JavaScript to round. */
+/**
+ * Whether the JSON text `after` contains, at any position, every field name of `before`, and every number of `before` that has
+ * enough digits for JavaScript to round it.
+ */
 export function keepsNamesAndDigits(before: string, after: string): boolean {
   const kept = new Set(after.match(scalarOrName));
   const tokens = before.match(scalarOrName) ?? [];

@@ -20,7 +20,10 @@ interface UpdateContext {
   readonly warnings: Warnings;
 }
 
-/** One update of an existing value. Create it before the user's function runs, which may modify `current`. */
+/**
+ * One update of an existing JSON value. Construct it before calling the user's update function, because that function may modify
+ * `current`.
+ */
 export class JsonUpdate {
   readonly #context: UpdateContext;
   readonly #stored: Source;
@@ -34,7 +37,10 @@ export class JsonUpdate {
     this.#shownJson = tryStringify(current);
   }
 
-  /** Takes the value that the user's function returned. Resolves to the JSON to store, as text and parsed. The caller validates it. */
+  /**
+   * Merges the value that the user's function returned into the stored JSON. Resolves to the JSON to store, both as text and
+   * parsed. The caller must validate it.
+   */
   async apply<Value>(value: Value): Promise<{ json: string; value: Value }> {
     const storedJson = formatSource(this.#stored);
     if (storedJson === this.#shownJson) return { json: stringifyValue(value), value };
@@ -61,7 +67,10 @@ export class JsonUpdate {
     return isSame(await this.#read(this.#shownJson), this.#shown);
   }
 
-  /** Warns if the schema converts a changed number on reading, as from seconds to milliseconds. Types cannot catch a wrong unit. */
+  /**
+   * Warns if the update changed a number that the schema converts when reading, for example from seconds to milliseconds. The type
+   * checker cannot catch a number in the wrong unit.
+   */
   #warnOfConversion({ changed }: Merge, merged: Snapshot | undefined): void {
     const converted = changed.find(({ path, returned }) => {
       const read = partAt(merged, path)?.value;

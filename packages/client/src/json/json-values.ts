@@ -53,13 +53,16 @@ export class JsonValues<Input, Output = Input> {
     this.#schema = schema;
   }
 
-  /** Reads a key. Resolves to undefined if it does not exist, and rejects with an InvalidValueError for a bad value. */
+  /**
+   * Reads a key. Resolves to undefined if it does not exist. Rejects with an InvalidValueError if its value is not JSON or does
+   * not match the schema.
+   */
   async get(key: Bytes, options?: ReadOptions & CallOptions): Promise<JsonEntry<Output> | undefined> {
     const entry = await this.#parts.values.get(key, options);
     return entry && (await this.#decode(entry));
   }
 
-  /** Reads the entries of a range. Rejects with an InvalidValueError if any value is bad. */
+  /** Reads the entries of a range. Rejects with an InvalidValueError if any value is not JSON or does not match the schema. */
   async getAll(range: KeyRange, options?: Omit<RangeOptions, "keysOnly"> & CallOptions): Promise<JsonEntry<Output>[]> {
     const { entries } = await this.#parts.values.getAll(range, options);
     return await Promise.all(entries.map((entry) => this.#decode(entry)));
@@ -72,10 +75,12 @@ export class JsonValues<Input, Output = Input> {
   }
 
   /**
-   * Changes a value atomically: `change` runs again if the key was modified meanwhile. It gets the schema's output, or undefined
-   * if the key does not exist. Fields that it leaves unchanged, and those that the schema does not know, stay as they are stored.
-   * Fields that it changes are stored as it returns them. The key keeps its lease, unless `lease` is given. Resolves to the value
-   * that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the change would alter other stored data.
+   * Changes a value atomically: `change` runs again if the key was modified concurrently. `change` receives the schema's output,
+   * or undefined if the key does not exist. Fields that it leaves unchanged, and fields that the schema does not know, keep their
+   * stored form. Fields that it changes are stored exactly as it returns them. The key keeps its lease, unless `lease` is given.
+   *
+   * Resolves to the value that was stored. Rejects with an InvalidValueError if the new value is invalid, or if the change would
+   * alter other stored data.
    */
   async update(
     key: Bytes,
@@ -136,7 +141,7 @@ export class JsonValues<Input, Output = Input> {
     return Mirror.open(this.#parts, { range, options, decode: (entry) => this.#decode(entry) });
   }
 
-  /** Keeps a key registered, as `client.register` does. */
+  /** Stores a JSON value under a key with a lease, and puts it again if the key or the lease is lost, as `client.register` does. */
   register(key: Bytes, value: Input, options: RegistrationOptions = {}): Promise<Registration<Input>> {
     return Registration.open(this.#parts, {
       key,
@@ -148,7 +153,7 @@ export class JsonValues<Input, Output = Input> {
 
   async #encode(key: Uint8Array, value: Input): Promise<string> {
     const json = stringifyValue(value);
-    // Validates what readers will parse, which may differ from the value: a Date becomes a string, for example.
+    // Validate the JSON that readers will parse, which may differ from the value: a Date becomes a string, for example.
     if (this.#schema !== undefined) await parseValue(this.#schema, { key: utf8.decode(key), json });
     return json;
   }

@@ -1,7 +1,10 @@
 /** Matches the elements of an array before and after a function has filtered, sorted, extended or edited it. */
 import { isSame, type Snapshot } from "./snapshot.ts";
 
-/** The maximum number of comparisons when matching edited copies, which compares every unmatched old element with every new one. */
+/**
+ * The maximum number of comparisons for matching edited array elements. Matching compares every unmatched old element with every
+ * unmatched new one.
+ */
 const comparisonsMax = 4_000_000;
 
 /** The element of the old array that an element of the new array came from. */
@@ -30,7 +33,7 @@ export function matchElements(
     return matchCopy(element, { candidates, inPlace: before[index], isShorter: after.length < before.length });
   });
 
-  // Discard a guess if its origin is already matched with certainty to another element.
+  // Discard an uncertain match if its element in `before` is already matched with certainty to another element.
   const edited = new Set(matches.map((match) => (match?.isGuess === false ? match.origin : undefined)));
   return matches.map((match) => (match?.isGuess === true && edited.has(match.origin) ? undefined : match));
 }
@@ -47,7 +50,8 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
     taken.add(element);
   }
 
-  // Match moved elements by content. An edited copy can equal another old element by chance, as when every counter is incremented.
+  // Match moved elements by content. Such a match can be wrong, because an edited copy can equal another old element by chance, for
+  // example when every counter in an array is incremented.
   const moved = new Map<string, Snapshot[]>();
   for (const element of before.filter((one) => !taken.has(one)).reverse()) {
     const equals = moved.get(element.fingerprint) ?? [];
@@ -59,7 +63,10 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
   return all.map((origin, index) => (mayBeChance && origin?.kind !== "scalar" ? origins[index] : origin));
 }
 
-/** Matches an edited copy to the old element at its index, if they share a field and none is more similar. Otherwise it guesses. */
+/**
+ * Finds the old array element that `element` is an edited copy of. The match is certain for the old element at the same index, if
+ * the two share a field and no other candidate is more similar. Any other match is a guess.
+ */
 function matchCopy(
   element: Snapshot,
   { candidates, inPlace, isShorter }: { candidates: Set<Snapshot>; inPlace: Snapshot | undefined; isShorter: boolean },

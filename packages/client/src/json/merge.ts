@@ -1,6 +1,7 @@
 /**
- * A three-way merge for `update`. The user's function is shown the schema's output, which differs from the stored JSON by defaults,
- * transformations and unknown fields. Only the differences between what it was shown and what it returned are applied to the stored JSON.
+ * A three-way merge for `update`. The user's function receives the schema's output, which differs from the stored JSON by
+ * defaults, transformations and unknown fields. Only the differences between what the function received and what it returned are
+ * applied to the stored JSON.
  */
 import { stringifyValue } from "./json-entry.ts";
 import { childrenOf, isContained, parseSource, type Source } from "./json-source.ts";
@@ -16,15 +17,21 @@ export interface Part {
 
 type Returned = Part & { readonly returned: Snapshot };
 
-/** Merges one returned value into the stored one, and lists the parts that must be verified by reading the result. */
+/**
+ * Merges the value that an update function returned into the stored JSON. Lists the parts that must be verified by parsing the
+ * result with the schema.
+ */
 export class Merge {
   /** The scalars that were set, and the fields that were removed. */
   readonly changed: Part[] = [];
-  /** Unchanged parts whose stored form is an assumption: the schema may have sorted their array, or built their parent. */
+  /**
+   * Unchanged parts whose match in the stored JSON is uncertain, because the schema may have sorted their array or constructed
+   * their parent object.
+   */
   readonly assumed: Part[] = [];
-  /** Unchanged fields that the schema has added, and that stay out of the stored JSON. */
+  /** Fields that the schema added as defaults and that the update did not change. They are not written to the stored JSON. */
   readonly defaulted: Part[] = [];
-  /** The paths at which it is unknown which stored data belongs to the returned value. */
+  /** The paths at which the merge cannot determine which part of the stored JSON corresponds to the returned value. */
   readonly ambiguous: Path[] = [];
   readonly result: Source;
   readonly #stored = new Map<Snapshot | undefined, Source>();
@@ -111,7 +118,7 @@ export class Merge {
       const match = matches?.[index];
       const merged = this.#merge({ path: [...path, index], shown: match?.origin, returned: element });
 
-      // A wrong guess is harmless if the merge has copied no data from the stored element.
+      // A wrongly guessed match is harmless if the merge has copied no data from the stored element.
       const isGuess = match?.isGuess === true && !this.#shownObjects.has(element.value);
       if (isGuess && !isContained(merged, sourceOf(element))) this.ambiguous.push([...path, index]);
       return merged;

@@ -1,8 +1,11 @@
-/** Records the contents of a value, for comparisons. A schema's output may contain more than JSON: dates, sets or bigints. */
+/**
+ * Takes immutable snapshots of a value's contents, for later comparison. A schema's output may contain more than JSON: dates, sets
+ * or bigints.
+ */
 
 /** The contents of a value at one moment. Later changes to the value do not affect it. */
 export interface Snapshot {
-  /** The value itself, which identifies an object after it has been moved or modified. */
+  /** The original value. Its object identity is used to recognize an object after it has been moved or modified. */
   readonly value: unknown;
   readonly kind: "object" | "array" | "scalar";
   /** A canonical string of the contents. It is the same for values with equal contents, regardless of the order of their fields. */

@@ -23,7 +23,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-/** Throws unless a value is undefined or a schema. Some libraries' schemas are functions. */
+/** Throws unless the value is undefined or a Standard Schema. A schema may be an object or, in some libraries, a function. */
 export function checkSchema(value: unknown): void {
   if (value === undefined || typeof (value as Partial<StandardSchema> | null)?.["~standard"]?.validate === "function")
     return;

@@ -88,7 +88,10 @@ export function comparesOf(condition: Condition, keys: KeySpace): Compare[] {
   return compares;
 }
 
-/** Returns the full key, with its original namespace, of an `Entry` or of a `pinned` condition whose key is unchanged; else undefined. */
+/**
+ * Returns the full key, including its original namespace, if the condition is an `Entry`, or comes from `pinned` and its key has
+ * not been changed since. Otherwise returns undefined.
+ */
 function pinnedKeyOf(condition: Readonly<Record<string, unknown>>): Uint8Array | undefined {
   const origin = (condition as Pinned)[pin];
   return origin !== undefined && origin.key === condition["key"] ? origin.fullKey : Entry.fullKeyOf(condition);

@@ -12,9 +12,9 @@ const strictUtf8 = new TextDecoder("utf-8", { ignoreBOM: true, fatal: true });
 export interface EntryJson {
   readonly key: string;
   readonly value: string;
-  /** The exact key, present only if it is not valid UTF-8. */
+  /** The exact key in Base64. Present only if the key is not valid UTF-8. */
   readonly keyBase64?: string;
-  /** The exact value, present only if it is not valid UTF-8. */
+  /** The exact value in Base64. Present only if the value is not valid UTF-8. */
   readonly valueBase64?: string;
   readonly createRevision: number;
   readonly modRevision: number;
@@ -100,7 +100,10 @@ function isUtf8(bytes: Uint8Array): boolean {
   }
 }
 
-/** Copies a small view of a large buffer, so that a retained entry does not keep the whole network buffer in memory. */
+/**
+ * Returns a copy of `bytes` if it is a small view of a large buffer, so that a retained entry does not keep the whole network
+ * buffer in memory.
+ */
 function detached(bytes: Uint8Array): Uint8Array {
   return bytes.buffer.byteLength > 4 * bytes.length + 256 ? new Uint8Array(bytes) : bytes;
 }

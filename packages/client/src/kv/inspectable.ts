@@ -9,7 +9,7 @@ export abstract class Inspectable {
 
   /** @internal */
   [Symbol.for("nodejs.util.inspect.custom")](_depth: number, options: object, inspect: Inspect): string {
-    // Bundlers rename classes to names such as `Entry2` and `_Entry`.
+    // Restore the original class name, because bundlers rename classes to names such as `Entry2` and `_Entry`.
     return `${this.constructor.name.replace(/^_|\d+$/g, "")} ${inspect(this.toJSON(), options)}`;
   }
 }

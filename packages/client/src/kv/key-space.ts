@@ -62,7 +62,7 @@ export class KeySpace {
   }
 }
 
-/** Checks a key or a range, and copies it. */
+/** Validates a key or a range, and returns a copy of it. */
 export const checkTarget: Check<KeyTarget> = (value, name) =>
   typeof value === "string" || isBytes(value) ? copyBytes(value, name) : checkRange(value, name);
 

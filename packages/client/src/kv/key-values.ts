@@ -182,7 +182,7 @@ export class KeyValues {
       const response = await this.#caller.call(KV.Range, request, options);
       const page = readPage(response, this.#keys);
       const last = response.kvs.at(-1);
-      // Computed before the page is yielded, because the consumer may modify its bytes.
+      // Compute the next start key before yielding the page, because the consumer may modify the page's bytes.
       const next = response.more && last !== undefined ? successorOf(last.key) : undefined;
       yield page;
       if (next === undefined) return;
@@ -204,7 +204,7 @@ function firstPage(request: RangeRequest, options: PageOptions): RangeRequest {
   return { ...request, limit: checkPageOptions(options).pageSize ?? pageSizeDefault };
 }
 
-/** Yields the entries of the pages; all of them if `limit` is 0. */
+/** Yields up to `limit` entries from the pages, or all entries if `limit` is 0. */
 async function* entriesOf(pages: AsyncIterable<Page>, limit: number): AsyncGenerator<Entry, void, undefined> {
   let count = 0;
   for await (const page of pages) {

@@ -73,7 +73,7 @@ export interface Page {
   readonly entries: readonly Entry[];
   /** Total number of keys in the range, regardless of the limit. */
   readonly count: number;
-  /** Whether the limit truncated the entries. */
+  /** Whether the range has more entries than the limit allowed to be returned. */
   readonly hasMore: boolean;
   /** Revision of the store when it was read. */
   readonly revision: number;
@@ -112,7 +112,7 @@ const useLease = "pass { lease }, with a lease from client.lease(ttlSeconds)";
 /** Maps option names of other etcd clients (for reads, deletes and watches) to a hint that names our equivalent. */
 export const rangeHints = { prefix: useRange, rangeEnd: useRange, to: useRange, prevKv: "use wantsPrevious" } as const;
 
-/** Returns a checked copy of the options of a read. */
+/** Validates the options of a range read, and returns a copy of them. */
 export const checkRangeOptions: OptionsCheck<RangeOptions> = optionsCheck(
   {
     revision: checkCount,
@@ -143,9 +143,9 @@ const checkPutFields = optionsCheck(
   },
 );
 
-/** Returns a checked copy of the options of a put. */
+/** Validates the options of a put, and returns a copy of them. */
 export function checkPutOptions(options: PutOptions | undefined): ReturnType<typeof checkPutFields> {
-  // Treating null as absent would make a key permanent that was meant to expire.
+  // Reject a null lease. Treating it as absent would create a permanent key where the caller wanted one that expires.
   if ((options?.lease as unknown) === null) throw wrongType("lease", { wanted: "a lease or its id", value: null });
   return checkPutFields(options);
 }
@@ -153,7 +153,7 @@ export function checkPutOptions(options: PutOptions | undefined): ReturnType<typ
 const checkDeleteFields = optionsCheck({ wantsPrevious: checkBoolean }, rangeHints);
 const revisionFilters = ["minModRevision", "maxModRevision", "minCreateRevision", "maxCreateRevision"];
 
-/** The options that have an effect on each kind of operation. */
+/** Map from each kind of operation to the names of the options that have an effect on it. */
 export const optionNames = {
   read: checkRangeOptions.names,
   put: checkPutFields.names,
@@ -251,7 +251,10 @@ export function rangeRequest(keys: KeySpace, target: KeyTarget, given: RangeOpti
   });
 }
 
-/** Checks the arguments of a count, and returns its request. Refuses revision filters, because etcd counts before it filters. */
+/**
+ * Validates the arguments of a count, and returns its request. Throws for a revision filter, because etcd counts keys before it
+ * filters them.
+ */
 export function countRequest(keys: KeySpace, range: KeyRange, options: ReadOptions): RangeRequest {
   const name = firstSet(options, revisionFilters);
   if (name !== undefined) throw new TypeError(`${name} is not an option of count: count the entries of getAll`);
@@ -259,7 +262,7 @@ export function countRequest(keys: KeySpace, range: KeyRange, options: ReadOptio
   return { ...rangeRequest(keys, range, options), countOnly: true };
 }
 
-/** Checks the arguments of a put, and returns its request. The value is borrowed: encode the request at once. */
+/** Validates the arguments of a put, and returns its request. The value is not copied, so encode the request immediately. */
 export function putRequest(
   keys: KeySpace,
   { key, value, options }: { key: Bytes; value: Bytes; options: PutOptions },

@@ -1,4 +1,4 @@
-/** Lets `JSON.stringify` write etcd's protobuf messages, whose 64-bit ids it would otherwise refuse. */
+/** Lets `JSON.stringify` serialize etcd's protobuf messages. It would otherwise throw on their 64-bit ids, which are bigints. */
 import { isBytes, isRecord } from "../arguments/index.ts";
 
 const hiddenToJson: PropertyDescriptor = {
@@ -15,7 +15,7 @@ export function serializable<Message>(message: Message): Message {
   return message;
 }
 
-/** Makes a message and every message within it serializable, and returns it. */
+/** Adds a `toJSON` to a message and to every message nested in it, so that `JSON.stringify` accepts them. Returns the message. */
 export function deeplySerializable<Message>(message: Message): Message {
   if (isRecord(message) || Array.isArray(message)) Object.values(message).forEach(deeplySerializable);
   return serializable(message);

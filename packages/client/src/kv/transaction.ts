@@ -24,7 +24,7 @@ export type TransactionResult<Done extends readonly unknown[], Else extends read
   | { readonly succeeded: true; readonly results: Done; readonly revision: number }
   | { readonly succeeded: false; readonly results: Else; readonly revision: number };
 
-/** The results of a branch after more operations have been added to it. */
+/** The result types of a transaction branch after more operations have been added to it. */
 export type Appended<Earlier extends readonly unknown[], Added extends readonly unknown[]> = Earlier extends readonly []
   ? Added
   : [...Earlier, ...Added];
@@ -43,7 +43,10 @@ export class Transaction<Done extends readonly unknown[] = [], Else extends read
   readonly #plan: TransactionPlan;
   /** Whether this builder was committed or extended. */
   #isUsed = false;
-  /** The builder last derived from this one. If it goes unused, the caller probably mistook builders for mutable, and `commit` warns. */
+  /**
+   * The builder most recently derived from this one. If the derived builder is never used, the caller probably assumed that
+   * builders are mutable, so `commit` emits a warning.
+   */
   #derived: Transaction<readonly unknown[], readonly unknown[]> | undefined;
 
   constructor(caller: Caller, { keys, plan }: { readonly keys: KeySpace; readonly plan: TransactionPlan }) {

@@ -1,10 +1,11 @@
 /**
- * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not
- * respond within a sixth of the TTL, the client fails over to the next. A lease is lost when its TTL has passed on the
- * local clock since the last acknowledged renewal was sent, which is never later than the cluster expires it.
+ * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not respond within a
+ * sixth of the TTL, the client fails over to the next member. A lease counts as lost when its TTL has passed on the local clock
+ * since the last acknowledged renewal was sent. The client therefore never notices the loss later than the cluster expires the
+ * lease.
  *
- * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is
- * renewed again or expires, so that it cannot block the renewal of the others.
+ * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is renewed
+ * again or expires, so that it cannot block the renewal of the others.
  */
 import {
   grpcCodes,
@@ -32,8 +33,8 @@ const checkIntervalMs = 20;
 /** The maximum backoff during an outage, as a fraction of the time until the first lease with a pending renewal expires. */
 const backoffShareMax = 0.05;
 /**
- * The number of consecutive refusals on the shared stream at which every lease with a pending renewal gets its own stream.
- * Until then, each refusal isolates only the lease with the oldest pending renewal.
+ * The number of consecutive refusals on the shared keepalive stream after which every lease with a pending renewal is moved to its
+ * own stream. Before that, each refusal moves only the lease with the oldest pending renewal.
  */
 const refusalsMax = 3;
 /** The maximum time that a cleanup, such as the release of a lock after `withLock`, waits for its lease to be revoked. */
@@ -80,7 +81,7 @@ export class LeaseKeeper implements LeaseKeeping {
   #refusalCount = 0;
   #timer: { cancel(): void; unref?(): void } | undefined;
   #timerMs = 0;
-  /** The earliest time at which the shared stream may be reopened after a failure. */
+  /** The earliest time at which the shared keepalive stream may be reopened after a failure. */
   #pausedUntilMs = 0;
 
   constructor(caller: Caller) {
@@ -132,7 +133,7 @@ export class LeaseKeeper implements LeaseKeeping {
     try {
       await this.#caller.call(LeaseRevoke, { id: lease.id }, { timeoutMs: 1000 * lease.ttlSeconds });
     } catch (error) {
-      // The lease has already expired, which has the same effect.
+      // Ignore `leaseNotFound`: the lease has already expired, which has the same effect as revoking it.
       if (!(error instanceof EtcdError && error.code === "leaseNotFound")) throw error;
     } finally {
       this.#revokedOnClose.delete(lease);
@@ -143,7 +144,10 @@ export class LeaseKeeper implements LeaseKeeping {
     return this.awaitCleanup(this.revoke(lease));
   }
 
-  /** Waits up to `cleanupWaitMs` for a revocation, which then continues in the background. A failure only goes to `onWarning`. */
+  /**
+   * Waits up to `cleanupWaitMs` for a lease revocation. After that, the revocation continues in the background. A failure is
+   * reported to `onWarning` instead of being thrown.
+   */
   awaitCleanup(revocation: Promise<void>): Promise<void> {
     const { ports, warnings } = this.#caller;
     const ended = revocation.catch((error: Error) => {
@@ -188,7 +192,10 @@ export class LeaseKeeper implements LeaseKeeping {
     return held?.lease === lease ? held : undefined;
   }
 
-  /** Schedules `#check` for `dueMs` at the latest. Leases that are due at about the same time share a run. */
+  /**
+   * Schedules `#check` for `dueMs`, unless it is already scheduled earlier. The delay is at least `checkIntervalMs`, so that one
+   * run handles all leases that are due at about the same time.
+   */
   #wakeAt(dueMs: number): void {
     if (this.#held.size === 0 || (this.#timer !== undefined && this.#timerMs <= dueMs)) return;
     this.#timer?.cancel();
@@ -231,7 +238,8 @@ export class LeaseKeeper implements LeaseKeeping {
       const left = await this.#caller.call(LeaseTimeToLive, { id: held.lease.id }).catch(() => undefined);
       if (left !== undefined && left.ttl < 0) return this.#lose(held.lease);
 
-      // Our estimate and the member's TTL are both lower bounds. The TTL is in whole seconds, but includes in-flight renewals.
+      // Our estimate and the member's TTL both give a lower bound for the expiry, so use the later one. The member's TTL is rounded to
+      // whole seconds, but reflects renewals that are still in flight.
       held.expiresMs = Math.max(estimateMs, left === undefined ? estimateMs : askedMs + 1000 * left.ttl);
       if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (askedMs + held.expiresMs) / 2);
       this.checkExpiry(held.lease);
@@ -299,7 +307,8 @@ export class LeaseKeeper implements LeaseKeeping {
       },
       onEnd: (error) => {
         if (held.ownStream !== stream) return;
-        // Other failures are not specific to this lease: return it to the shared stream, which has the backoff.
+        // A failure other than a refusal is not specific to this lease, so move the lease back to the shared stream, which retries
+        // with backoff.
         held.isIsolated = isRefusal(error);
         this.#retryAt(held, { dueMs: this.#nowMs + (held.isIsolated ? intervalMsOf(held.lease) / 2 : 0), error });
       },
@@ -322,7 +331,7 @@ export class LeaseKeeper implements LeaseKeeping {
 
     let delayMs = 0;
     if (isRefusal(error)) {
-      // Renewals are acknowledged in order, so the oldest one was refused.
+      // Renewals are acknowledged in order, so the refusal is for the oldest pending renewal.
       const suspects = ++this.#refusalCount < refusalsMax ? pending.slice(0, 1) : pending;
       for (const held of suspects) held.isIsolated = true;
     } else delayMs = this.#backoff.next();

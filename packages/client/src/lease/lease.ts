@@ -14,7 +14,7 @@ export interface LeaseKeeping {
   forget(lease: Lease): void;
   /** Marks the lease as lost if its TTL has passed. */
   checkExpiry(lease: Lease): void;
-  /** Keeps the process alive until the lease is lost, even after it is released. */
+  /** Keeps the process running until the lease is lost, even after the lease is released. */
   observe(lease: Lease): void;
 }
 
@@ -54,8 +54,8 @@ export class Lease {
   }
 
   /**
-   * Stops renewing the lease. It expires with its keys, and `signal` aborts then. The process may exit before that,
-   * unless `signal` is in use.
+   * Stops renewing the lease. When the lease later expires, its keys are deleted and `signal` aborts. The process may exit before
+   * that, unless `signal` is in use.
    */
   release(): void {
     this.#keeping.forget(this);
@@ -71,7 +71,10 @@ export class Lease {
     return { id: String(this.id), ttlSeconds: this.ttlSeconds };
   }
 
-  /** Revokes the lease. A failure goes only to `onWarning`, so that it cannot replace the outcome of an `await using` block. */
+  /**
+   * Revokes the lease. A failure is reported to `onWarning` instead of being thrown, so that it cannot replace the outcome of an
+   * `await using` block.
+   */
   [Symbol.asyncDispose](): Promise<void> {
     return this.isHeld ? this.#keeping.dispose(this) : Promise.resolve();
   }

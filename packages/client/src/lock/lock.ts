@@ -49,7 +49,7 @@ export class Lock extends Inspectable {
     return this.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
   }
 
-  /** Returns the key and the fencing token, for `JSON.stringify` and `console.log`. */
+  /** Returns the key, the fencing token and whether the lock is held, for `JSON.stringify` and `console.log`. */
   toJSON(): { key: string; revision: number; isHeld: boolean } {
     return { key: this.key, revision: this.revision, isHeld: this.isHeld };
   }

@@ -35,7 +35,7 @@ import { describeForeign, isForeign, refusePermanent } from "./foreign-keys.ts";
 import { retryUnavailable } from "./retry-unavailable.ts";
 
 const ttlSecondsDefault = 10;
-/** Maximum time that a failed wait spends deleting its key before it rejects. */
+/** Maximum time that a failed lock or campaign attempt waits for its key to be deleted before it rejects. */
 const cleanupMs = 1_000;
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 const checkTurnOptions = optionsCheck(
@@ -64,17 +64,20 @@ export interface LockOptions extends TurnOptions {
   readonly excludesEtcd3?: boolean;
 }
 
-/** Ownership of a lock or an election, valid until its lease ends. */
+/** Ownership of a lock, or leadership of an election. It is valid until its lease ends. */
 export interface Turn {
   readonly lease: Lease;
   readonly key: string;
   /** The namespace that `key` is relative to. */
   readonly keys: KeySpace;
-  /** Create revision of the key, greater than that of every earlier turn. */
+  /** Create revision of the key. It is greater than that of every earlier holder of the lock or leadership. */
   readonly revision: number;
 }
 
-/** Joins the queue and resolves on reaching its front. If `waits` is false, resolves to undefined instead of waiting. */
+/**
+ * Joins the wait queue of a lock or election, and resolves when this client is first in it. If `waits` is false, resolves to
+ * undefined instead of waiting.
+ */
 export async function takeTurn(
   parts: QueueParts,
   request: { readonly name: string; readonly value: string; readonly waits: boolean; readonly options: LockOptions },
@@ -110,7 +113,8 @@ export async function takeTurn(
     deadline.check();
     return turn;
   } catch (error) {
-    // Revoking aborts the lease's signal, which must not replace the reason for this failure.
+    // End the deadline first: revoking the lease aborts the lease's signal, and that abort must not replace the reason for this
+    // failure.
     deadline.end();
     if (lease !== undefined) await leave(parts, lease);
     return throwAtCaller(deadline.signal.aborted ? deadline.signal.reason : error);
@@ -119,13 +123,13 @@ export async function takeTurn(
   }
 }
 
-/** Checks the name of a lock or an election. Integers and UTF-8 bytes are accepted as their text. */
+/** Validates the name of a lock or an election, and returns it as a string. Integers and UTF-8 bytes are converted to text. */
 export function checkName(name: unknown): string {
   if (typeof name === "bigint" || Number.isSafeInteger(name)) return String(name);
   return utf8.decode(borrowBytes(name, "name"));
 }
 
-/** Returns a transaction condition that is true only while the turn lasts. */
+/** Returns a transaction condition that is true only while the key of this Turn exists with its original create revision. */
 export function guardOf({ key, keys, revision }: Turn): Condition {
   return pinned({ key, createRevision: revision }, keys);
 }
@@ -178,7 +182,7 @@ function checkHolder(
   else warnings.warn(deadline.obstacle);
 }
 
-/** Resolves when one read shows that no earlier key is left in the queue and that this waiter's key still exists. */
+/** Resolves once a single read shows both that no earlier key is left in the queue and that this waiter's key still exists. */
 async function waitForEarlier(
   parts: QueueParts,
   { name, turn, deadline }: { name: string; turn: Turn; deadline: Deadline },
@@ -204,7 +208,8 @@ async function waitForEarlier(
     const [holder = last] = done.results[1].entries;
     checkHolder(caller, { name, holder, deadline });
 
-    // The holder may still delete a foreign key that is queued after it, so check that key only once it is first.
+    // If the preceding key does not belong to a waiter, wait for the holder's key instead. The holder may still delete that foreign
+    // key, so it is checked only once it is first in the queue.
     const awaited = isForeign(name, last) ? holder : last;
     await waitForDelete(parts, { key: awaited.keyBytes, after: done.revision, deadline });
   }
@@ -256,7 +261,10 @@ async function waitForDelete(
   deadline.check();
 }
 
-/** Ends a turn when its key is deleted, by `Unlock`, `etcdctl del` or a revocation. Runs until the lease is lost, and never rejects. */
+/**
+ * Marks the lease of a lock or leadership as lost when its key is deleted, by `Unlock`, `etcdctl del` or a revocation. Runs until
+ * the lease is lost, and never rejects.
+ */
 async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, revision }: Turn): Promise<void> {
   const { signal } = lease;
   const backoff = new Backoff(caller.ports.random, { minMs: 100, maxMs: 2_000 });
@@ -274,7 +282,8 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
       await watcher.next();
       break;
     } catch {
-      // The watch was compacted or refused, or the cluster was restored: read the key, and watch again from there.
+      // The watch was compacted or refused, or the cluster was restored. Read the key again, and restart the watch from the revision
+      // of that read.
       seenRevision = undefined;
     }
   }

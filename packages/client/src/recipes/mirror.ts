@@ -65,11 +65,11 @@ export interface MirrorChange<Item> {
 interface MirrorRequest<Item> {
   readonly range: KeyRange;
   readonly options: JsonMirrorOptions;
-  /** Converts a stored entry. Rejects if its value is invalid. */
+  /** Converts a stored entry to an item of the mirror. Rejects if its value is invalid. */
   readonly decode: (entry: Entry) => Item | Promise<Item>;
 }
 
-/** One stored key. If its value is invalid, its item is undefined or the last valid one. */
+/** One key of the mirror. If its stored value is invalid, `item` is undefined or the last valid item. */
 interface Slot<Item> {
   readonly key: string;
   readonly stored: Entry;
@@ -89,7 +89,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   readonly #lifetime: AbortController;
   readonly #slots = new Map<string, Slot<Item>>();
   readonly #listeners = new Set<(changes: readonly MirrorChange<Item>[]) => void>();
-  /** Callbacks of `sync`, which run after every update. */
+  /** Callbacks of pending `sync` calls. They run after every update of the mirror. */
   readonly #waiters = new Set<() => void>();
   #size = 0;
   #revision = 0;
@@ -133,7 +133,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return this.#revision;
   }
 
-  /** The number of entries, without keys whose value is invalid. */
+  /** The number of entries, excluding keys that are left out because their value is invalid. */
   get size(): number {
     this.#checkLive();
     return this.#size;
@@ -226,8 +226,9 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const isRestored = page.revision < revisionBefore || isOtherCluster(loaded, caller.lastSeen);
     if (isRestored && this.#loaded === loaded) this.#watcher?.cancel();
 
-    // The store's revision may be that of a key outside the range, which the watch never reports. Once the last put
-    // has arrived only deletions can be missing, and then the mirror has too many keys.
+    // The mirror may never reach the store's revision, which can belong to a key outside the watched range. So also accept the mirror
+    // as current once it has the range's latest put and the same number of keys: after that put only deletions can be missing, and
+    // they would leave too many keys.
     const isCurrent = (): boolean =>
       this.#revision >= page.revision ||
       (this.#revision >= lastPut && this.#slots.size === page.count && this.#lastPut() === lastPut);
@@ -240,7 +241,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     return false;
   }
 
-  /** Returns the highest `modRevision` of the mirrored keys. After a restore with a revision bump, it may exceed all of the store's. */
+  /**
+   * Returns the highest `modRevision` of the mirrored keys. After a restore with a revision bump, it may be higher than every
+   * `modRevision` in the store.
+   */
   #lastPut(): number {
     let revision = 0;
     for (const { stored } of this.#slots.values()) revision = Math.max(revision, stored.modRevision);
@@ -301,7 +305,7 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     const { caller } = this.#parts;
     let loaded: HistoryPoint | undefined;
     for await (const page of this.#parts.values.pages(range, { signal: this.signal, timeoutMs: options.timeoutMs })) {
-      // Later pages are read at the revision of the first, but report the store's current one.
+      // Record the revision of the first page only. Later pages are read at that revision, but report the store's current revision.
       loaded ??= { clusterId: caller.lastSeen.clusterId, revision: page.revision };
       for (const entry of page.entries) {
         const id = idOf(entry.keyBytes);
@@ -368,7 +372,10 @@ function isSameEntry(entry: Entry, known: Entry | undefined): boolean {
   return value.length === knownValue.length && value.every((byte, index) => byte === knownValue[index]);
 }
 
-/** Returns a string that is unique to a key. Binary keys can decode to the same text, so their id lists their byte values. */
+/**
+ * Returns a string that uniquely identifies a key. Different binary keys can decode to the same text, so the id of a binary key
+ * lists its byte values.
+ */
 function idOf(key: Uint8Array): string {
   const text = utf8.decode(key);
   return text.includes("\uFFFD") ? `\uFFFD${key.join()}` : text;

@@ -144,7 +144,7 @@ export class Registration<Value = Bytes> extends Inspectable {
       const isGone = error instanceof EtcdError && error.code === "leaseNotFound";
       if (isGone || (options.signal.aborted && held === undefined)) lease.revoke().catch(() => {});
       if (!isGone || held === undefined) throw error;
-      // The lease was revoked or has expired, and no renewal has noticed that yet.
+      // The lease was revoked or has expired before a renewal noticed it, so put the key again with a new lease.
       await this.#put(value);
     }
   }
@@ -175,7 +175,7 @@ export class Registration<Value = Bytes> extends Inspectable {
       await watcher.next();
     } catch (error) {
       if (needsReload(error)) return;
-      // The user lacks permission to watch the key, so only the renewals can detect a loss.
+      // The user lacks permission to watch the key, so wait only for the loss of the lease, which its renewals detect.
       if (!signal.aborted) await new Promise((resolve) => signal.addEventListener("abort", resolve));
     } finally {
       watcher.cancel();

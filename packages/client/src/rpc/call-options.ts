@@ -36,7 +36,7 @@ const checkMetadata: Check<Record<string, string>> = (value, name) => {
   return Object.fromEntries(entries) as Record<string, string>;
 };
 
-/** Returns a checked copy of the call options in an object, without its other properties. */
+/** Validates the `CallOptions` in an object, and returns a copy of them without the object's other properties. */
 export const checkCallOptions: OptionsCheck<CallOptions> = optionsCheck(
   {
     signal: checkSignal,

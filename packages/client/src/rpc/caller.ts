@@ -106,7 +106,10 @@ export class Caller {
     }).catch(throwAtCaller);
   }
 
-  /** Sends a call from an `onClose` callback. The connections stay open until it has ended; its outcome is ignored. */
+  /**
+   * Sends a final call while the client is closing, from an `onClose` callback. The connections stay open until the call has
+   * ended. Its outcome is ignored.
+   */
   callLast<Request, Response>(method: MethodInfo<Request, Response>, request: Partial<Request>): void {
     const { clock, pool } = this.#context;
     const message = method.request.encode(method.request.create(request));
@@ -116,7 +119,8 @@ export class Caller {
         pool.lastCalls.delete(ended);
         resolve();
       };
-      // Starts after `close` has cancelled the calls in flight, which may include a login that this call would share.
+      // Start the call only after `close` has cancelled the calls in flight, because they may include a login that this call would
+      // share.
       clock.endOfTurn(() =>
         new UnaryCall(this.#context, { method, message, options, only: undefined, resolve: end, reject: end }).start(),
       );
@@ -157,8 +161,8 @@ export class Caller {
   }
 
   /**
-   * Fails all in-flight calls with `canceled`. Resolves when the calls of `callLast` have ended and the connections are
-   * closed, unless they belong to another caller.
+   * Fails all in-flight calls with `canceled`. Resolves when the calls of `callLast` have ended and the connections are closed.
+   * Connections that belong to another caller stay open.
    */
   close(): Promise<void> {
     if (this.#isClosed) return this.#closed;
@@ -169,7 +173,7 @@ export class Caller {
 
     const { pool, underWay } = this.#context;
     const finish = (): void => {
-      // A final call that timed out may have left a login request in flight.
+      // Cancel the remaining calls: one of `pool.lastCalls` may have timed out and left a login request in flight.
       for (const call of [...underWay]) call.cancel(closedError());
       if (this.#ownsPool) pool.close();
     };
@@ -196,8 +200,8 @@ export class Caller {
   }
 
   /**
-   * Returns a new token, or undefined if authentication is disabled: a client with credentials also works with an unprotected
-   * cluster.
+   * Logs in and returns the new token. Returns undefined if authentication is disabled, so that a client with credentials also
+   * works with a cluster that does not require them.
    */
   async #authenticate(name: string, password: string): Promise<string | undefined> {
     const anonymous = { authenticate: () => Promise.resolve(undefined), pool: this.#context.pool };

@@ -17,7 +17,7 @@ export class ConnectionPool {
   readonly #settings: ConnectionSettings;
   /** The connections to the configured endpoints, with the preferred one first. Never empty. */
   #connections: readonly Connection[] = [];
-  /** Connections to unlisted endpoints: former ones, and those that calls named in their `endpoint` option. */
+  /** Connections to endpoints that are not in the current list: former endpoints, and those that calls named in their `endpoint` option. */
   readonly #others = new Map<string, Connection>();
   #finding: Promise<Connection> | undefined;
   #isClosed = false;
@@ -27,7 +27,10 @@ export class ConnectionPool {
   lastError: EtcdError | undefined;
   /** The cluster id and revision of the latest response. A lagging member may have sent it, so the revision can decrease. */
   lastSeen: HistoryPoint = { clusterId: 0n, revision: 0 };
-  /** Number of HTTP/2 connections (`MemberLink`s) that were lost so far. The cluster may have been restored since each loss. */
+  /**
+   * Number of HTTP/2 connections (`MemberLink`s) that were lost so far. After any such loss, the cluster may have been restored
+   * from a backup.
+   */
   lossCount = 0;
 
   constructor(targets: readonly Target[], { ports, settings }: { ports: ClientPorts; settings: ConnectionSettings }) {
@@ -47,7 +50,7 @@ export class ConnectionPool {
     return this.#connections.map(({ target }) => target.url);
   }
 
-  /** The preferred member, if its connection is open. */
+  /** The connection to the preferred member, or undefined if it is not open. */
   get preferred(): Connection | undefined {
     const first = this.#connections[0];
     return first?.client === undefined ? undefined : first;
@@ -72,7 +75,10 @@ export class ConnectionPool {
     return found;
   }
 
-  /** Resolves to a reachable member and makes it the preferred one. Rejects with the last error if none is reachable. */
+  /**
+   * Resolves to a connection to a reachable member, and makes that member the preferred one. Rejects with the last error if no
+   * member is reachable.
+   */
   find(): Promise<Connection> {
     this.#finding ??= this.#race().finally(() => {
       this.#finding = undefined;

@@ -49,7 +49,7 @@ export class Connection {
     this.#parts = parts;
   }
 
-  /** The open link, if there is one that takes calls. */
+  /** The open MemberLink that accepts new calls, if there is one. */
   get client(): MemberLink | undefined {
     return this.#client;
   }
@@ -74,7 +74,7 @@ export class Connection {
     this.#parts.onLost();
   }
 
-  /** Closes the current link once its in-flight calls have ended. A later call opens a new one. */
+  /** Closes the current MemberLink once its in-flight calls have ended. A later call opens a new link. */
   drain(): void {
     this.#client?.closeWhenIdle();
     this.retire();

@@ -54,7 +54,7 @@ export class Credentials {
     return this.#token;
   }
 
-  /** Obtains a new token, unless `stale` has already been replaced. Concurrent callers share one login. */
+  /** Logs in to obtain a new token, unless the token `stale` has already been replaced. Concurrent callers share one login. */
   renew(stale: string | undefined): Promise<void> {
     const identity = this.#identity;
     const isRenewed = !this.#needsToken && this.#token !== stale;
@@ -73,10 +73,11 @@ export class Credentials {
   }
 
   /**
-   * Detects a token from before a restore. Call it after sending a request.
-   * If a connection was lost since the last login, logs in again in the background, and calls
-   * `onVoid` if the request's token is from before a restore: no member will process that request. Requests do not wait for this
-   * login, which needs a quorum.
+   * Checks whether the token predates a restore of the cluster. Call it after sending a request.
+   *
+   * If a connection was lost since the last login, it logs in again in the background. It then calls `onVoid` if the request's
+   * token was issued before a restore, because no member will process that request. Requests do not wait for this login, which
+   * needs a quorum.
    */
   recheck(onVoid: () => void): void {
     if (this.#lossCount === this.#pool.lossCount || !this.hasPassword) return;

@@ -1,4 +1,4 @@
-/** A position in the history of a cluster, by which a client detects a restore. */
+/** Defines HistoryPoint, a position in a cluster's history. A client uses it to detect that the cluster was restored. */
 import type { ResponseHeader } from "@etcd-ts/proto";
 
 /** A cluster's ID, and a revision that the cluster has reached. */

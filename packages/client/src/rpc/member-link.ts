@@ -22,7 +22,7 @@ const probeDelayMs = 500;
 /** How long the member may send nothing after a health check, before it counts as unresponsive. */
 const probeTimeoutMs = 1_000;
 
-/** Options of the gRPC client, and the callbacks of a link. */
+/** Options of a MemberLink: the gRPC client's options, and the link's callbacks. */
 export interface MemberLinkOptions extends GrpcClientOptions {
   /** Called once, when the member's HTTP/2 settings have arrived. */
   readonly onConnected: () => void;
@@ -32,13 +32,13 @@ export interface MemberLinkOptions extends GrpcClientOptions {
 
 /** A gRPC client that notices when its member stops responding. */
 export class MemberLink extends GrpcClient {
-  /** Callbacks of the calls that can continue at another member; `failOver` runs them. */
+  /** Callbacks that move in-flight calls to another member, one for each call that can be moved. `failOver` runs them. */
   readonly movable = new Set<() => void>();
   readonly #stream: ByteStream;
   readonly #clock: WireClock;
   readonly #onUnresponsive: () => void;
   #onConnected: (() => void) | undefined;
-  /** Time of the first request since the member last sent anything. */
+  /** Time of the first request that was sent after the last data from the member arrived. Undefined if there is no such request. */
   #silentSinceMs: number | undefined;
   #timer: { cancel(): void } | undefined;
   #probe: ClientCall | undefined;
@@ -46,7 +46,7 @@ export class MemberLink extends GrpcClient {
   #closesWhenIdle = false;
 
   constructor(stream: ByteStream, options: MemberLinkOptions) {
-    // A stream without `setRef` cannot keep the process alive until a deadline, so its timers must.
+    // If the stream has no `setRef`, it cannot keep the process alive until a deadline, so the timers must stay referenced to do that.
     const clock = stream.setRef === undefined ? options.clock : withoutRef(options.clock);
     super(stream, { ...options, clock });
     this.#stream = stream;
@@ -68,7 +68,7 @@ export class MemberLink extends GrpcClient {
   /** Closes the link once its calls in flight have ended. */
   closeWhenIdle(): void {
     this.#closesWhenIdle = true;
-    // Deferred, because the last call's response may still be being processed.
+    // Defer the close, because the response of the last call may not be fully processed yet.
     this.#clock.endOfTurn(() => {
       if (this.connection.streams.size === 0) this.close();
     });

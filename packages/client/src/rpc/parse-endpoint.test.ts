@@ -11,7 +11,7 @@ const longForms = {
 };
 
 for (const [short, long] of Object.entries(longForms)) {
-  test(`the endpoint ${short} means ${long}`, () => {
+  test(`parseEndpoint() treats the endpoint ${short} as ${long}`, () => {
     assert.deepEqual(parseEndpoint(short, false), { ...parseEndpoint(long, false), url: short });
   });
 }

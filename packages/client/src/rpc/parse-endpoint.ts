@@ -10,7 +10,7 @@ export function parseEndpoint(text: string, isSecure: boolean): Target {
   const { scheme = "", rest = "" } = form.exec(expandShortForm(text.trim()))?.groups ?? {};
   const kind = scheme.toLowerCase();
   if (kind === "unix" || kind === "unixs") {
-    // Both `unix://name` and `unix:///path` are in use.
+    // Accept both `unix://name` and `unix:///path`, because both forms are in common use.
     return { url: text, host: "", port: 0, path: rest, isSecure: kind === "unixs" };
   }
 

@@ -21,7 +21,10 @@ const transientStatuses: ReadonlySet<number> = new Set([
   grpcCodes.aborted,
 ]);
 
-/** Whether a new login fixes an error: the token expired, predates a change of users or roles, or is missing since auth was enabled. */
+/**
+ * Whether logging in again would fix an error: the token has expired, predates a change of users or roles, or is missing because
+ * authentication was enabled after the client connected.
+ */
 export function isStaleToken({ code }: EtcdError): boolean {
   return staleTokenCodes.has(code);
 }

@@ -26,7 +26,7 @@ export interface StreamListener<Response> {
 export interface StreamRequest<Request, Response> {
   readonly method: MethodInfo<Request, Response>;
   readonly options: CallOptions;
-  /** The only connection to use; undefined allows any member. */
+  /** The connection that the stream must use. If undefined, it may use any member. */
   readonly only: Connection | undefined;
   readonly listener: StreamListener<Response>;
 }
@@ -182,7 +182,7 @@ export class StreamCall<Request, Response> {
     this.#request.listener.onMessage(response);
   }
 
-  /** Detects a stale token in a watch response: a member rejects a watch with a response and leaves the stream open. */
+  /** Expires the token if a watch response reports it as stale. A member rejects a watch in a response, and leaves the stream open. */
   #checkCancel(response: WatchResponse): void {
     if (response.canceled && isStaleToken(errorOfCancel(response))) this.#context.credentials.expire(this.#token);
   }

@@ -26,7 +26,7 @@ export interface UnaryRequest<Response> {
   readonly method: Pick<MethodInfo<unknown, Response>, "path" | "response">;
   readonly message: Uint8Array;
   readonly options: CallOptions;
-  /** The only connection to use; undefined allows any member. */
+  /** The connection that the call must use. If undefined, it may use any member. */
   readonly only: Connection | undefined;
   readonly resolve: (response: Response) => void;
   readonly reject: (error: unknown) => void;
@@ -39,11 +39,14 @@ const backoffMaxMs = 500;
 /** Maximum jitter that is added to a retry delay that a member requested. */
 const spreadMaxMs = 1_000;
 /**
- * The maximum number of retries after `authOldRevision` with a fixed token. That covers a race with a role change; an outdated JWT still
- * fails.
+ * The maximum number of retries after `authOldRevision` for a client with a fixed token. The retries cover a race with a role
+ * change. An outdated JWT still fails.
  */
 const oldRevisionRetriesMax = 2;
-/** The time after which an attempt of a blocking call, such as Lock, counts as having waited. Its failure restarts the retry timeout. */
+/**
+ * The time after which an attempt of a blocking call, such as Lock, counts as having blocked. If such an attempt fails, the retry
+ * timeout starts again.
+ */
 const blockedMs = 1_000;
 
 /** An in-flight unary call, including its retries. */
@@ -214,7 +217,8 @@ export class UnaryCall<Response> {
     const nowMs = clock.nowMs();
 
     const hasBlocked = methodRulesOf(method.path).isBlocking === true && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
-    // The time that a member took to fail the first attempt, such as a keepalive timeout, is not time spent retrying.
+    // Start the retry timeout now: the time that the first attempt or a blocked attempt took to fail, such as a keepalive timeout,
+    // does not count as time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
 
     // A member that missed a deadline may be frozen or partitioned, so the next call tries another.
@@ -223,7 +227,8 @@ export class UnaryCall<Response> {
     if (remedy === "retry") pool.lastError = error;
     if (remedy === "authenticate") credentials.expire(about.token);
 
-    // Only the first login is immediate, to avoid a tight loop against a member that rejects every token.
+    // Log in again without a delay only the first time, or after a blocking call has waited. That avoids a tight loop against a member
+    // that rejects every token.
     if (remedy === "authenticate" && (!this.#hasLoggedInAgain || hasBlocked)) {
       this.#hasLoggedInAgain = true;
       return this.#attempt();

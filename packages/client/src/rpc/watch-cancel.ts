@@ -1,4 +1,7 @@
-/** The error of a watch that a member cancelled. It arrives in a response, not as the status of the stream. */
+/**
+ * Builds the error for a watch that a member cancelled. The cancellation arrives in a WatchResponse, not as the gRPC status of the
+ * stream.
+ */
 import { errorCodeOfText, grpcCodeNames, grpcCodes, type WatchResponse, wireErrors } from "@etcd-ts/proto";
 import { EtcdError } from "./etcd-error.ts";
 

@@ -1,4 +1,4 @@
-/** One watch, independent of the stream that carries it at the moment. */
+/** The state of one watch, independent of the stream that currently carries it. */
 import { type Event, WatchCreateRequest } from "@etcd-ts/proto";
 import { checkFunction, checkMessage, checkRecord } from "../arguments/index.ts";
 import type { EtcdError, HistoryPoint } from "../rpc/index.ts";
@@ -33,7 +33,8 @@ export class Subscription {
    */
   seen: HistoryPoint | undefined;
   /**
-   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`, so a member below it is just lagging.
+   * Whether a linearizable read has just shown that the cluster still has `reachedRevision`. If it has, a member at a lower
+   * revision is only lagging.
    * @internal
    */
   isConfirmed = false;
@@ -49,7 +50,8 @@ export class Subscription {
   }
 
   /**
-   * The highest revision that both the watch and the cluster are known to have reached. A watch may start at a future revision.
+   * The highest revision that both the watch and the cluster are known to have reached. It can be below `nextRevision - 1`,
+   * because a watch may start at a future revision.
    * @internal
    */
   get reachedRevision(): number {
@@ -57,7 +59,7 @@ export class Subscription {
   }
 
   /**
-   * Records the header of a response to this watch.
+   * Updates `seen` with the cluster ID and revision from the header of a response to this watch.
    * @internal
    */
   observe(header: HistoryPoint | undefined): void {

@@ -136,7 +136,7 @@ test("after a reconnect, an idle watch resumes just past the revision of its las
   const earlier = member.progressCount + 1;
   await member.until(() => member.progressCount > earlier);
   member.send({ watchId: -1, header: header(500) });
-  // Responses are ordered, so a later one shows that the progress notification has arrived.
+  // Responses arrive in order, so once a second watch has started, the progress notification has arrived too.
   const later = client.watch("b");
   await member.until(() => member.created.length === 2);
   member.send({ created: true, watchId: 1, header: header(500) });

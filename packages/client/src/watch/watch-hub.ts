@@ -1,12 +1,14 @@
 /**
- * Keeps the watches of a client established. Each watch records the revision it needs next, so it resumes on a new stream, perhaps at
- * another member, without losing or repeating an event.
+ * Keeps the watches of a client established. Each watch records the revision that it needs next, so it can resume on a new stream,
+ * perhaps at another member, without losing or repeating an event.
  *
  * Watches share one stream. A member checks the stream's token only when a watch is created, so a stream with a stale token still
- * serves the watches it has: they stay there, and new ones go to a new stream after a login. One watch's failure never disturbs another.
+ * serves its existing watches. Those stay on it, and new watches go to a new stream after a login. The failure of one watch never
+ * affects another.
  *
- * A watch cannot resume in another history, and ends with `historyChanged`: if the cluster id differs, or if the cluster is below a
- * revision that the watch has passed. Only a linearizable read proves the latter, because a member may lag.
+ * A watch ends with `historyChanged` if the cluster's history was replaced: if the cluster id differs, or if the cluster's
+ * revision is lower than one that the watch has already seen. Only a linearizable read proves the latter, because a member may
+ * lag.
  */
 import { services, wireErrors } from "@etcd-ts/proto";
 import { Backoff, type Caller, EtcdError, isStaleToken, isTransient } from "../rpc/index.ts";
@@ -15,21 +17,21 @@ import { WatchStream } from "./watch-stream.ts";
 
 const backoffMinMs = 25;
 const backoffMaxMs = 1_000;
-/** The time after which a newly opened stream counts as stable. A later failure resets the backoff. */
+/** The time that a watch stream must stay open to count as stable. If a stable stream fails, the backoff is reset. */
 const stableMs = 2 * backoffMaxMs;
 /** The maximum number of open streams. Opening one more closes the oldest stream, and moves its watches to the new one. */
 const streamCountMax = 16;
 /**
- * The maximum number of retries after `authOldRevision` without a password. That covers a race with a role change; an outdated JWT still
- * fails.
+ * The maximum number of retries of a watch that was refused with `authOldRevision`, for a client without a password. The retries
+ * cover a race with a role change. An outdated JWT still fails.
  */
 const oldRevisionRetriesMax = 4;
 
-/** Creates watches, and creates them again after every failure that can be recovered from. */
+/** Creates watches, and recreates them after every recoverable failure. */
 export class WatchHub {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
-  /** Every watch, with the number of times that it was refused with `authOldRevision`. */
+  /** Map from each watch to the number of times that it was refused with `authOldRevision`. */
   readonly #subscriptions = new Map<Subscription, number>();
   /** Watches that are not on a stream. They are added to one when the backoff timer fires. */
   readonly #waiting = new Set<Subscription>();
@@ -50,10 +52,11 @@ export class WatchHub {
     });
   }
 
-  /** Establishes a watch, now and after every failure, until it ends or is removed. Throws when the client is closed. */
+  /** Establishes a watch, and re-establishes it after every failure, until it ends or is removed. Throws if the client is closed. */
   add(subscription: Subscription): void {
     if (this.#subscriptions.has(subscription)) return;
-    // A start revision usually comes from the client's latest read.
+    // Associate an explicit start revision with the cluster that the client saw last, because the revision usually comes from the
+    // client's latest read.
     if (subscription.nextRevision > 0) subscription.seen ??= this.#caller.lastSeen;
     subscription.isConfirmed = false;
     this.#place(subscription);
@@ -61,7 +64,7 @@ export class WatchHub {
     this.#subscriptions.set(subscription, 0);
   }
 
-  /** Removes a watch; it gets no more callbacks. A stream ends with its last watch. */
+  /** Removes a watch, which then gets no more callbacks. A stream is closed when its last watch is removed. */
   remove(subscription: Subscription): void {
     if (!this.#subscriptions.delete(subscription)) return;
 
@@ -114,7 +117,10 @@ export class WatchHub {
     this.#retry(subscription, error);
   }
 
-  /** Makes a linearizable read, then resumes the watch if its member just lags, or ends it if the cluster was restored. Never rejects. */
+  /**
+   * Uses a linearizable read to find out why the watch's member is at a lower revision than expected. Resumes the watch if the
+   * member only lags, and ends it if the cluster was restored. Never rejects.
+   */
   async #confirm(stream: WatchStream, subscription: Subscription): Promise<void> {
     if (stream.size === 0) this.#close(stream);
     const reading = new AbortController();

@@ -14,7 +14,10 @@ const everyWatch = -1;
 export interface WatchStreamListener {
   /** Called when the member has refused or cancelled one watch. */
   onCancelled(subscription: Subscription, error: EtcdError): void;
-  /** Called when the member is below a revision that the watch has passed: either the member lags, or the cluster was restored. */
+  /**
+   * Called when the member's revision is lower than one that the watch has already seen: either the member lags, or the cluster
+   * was restored.
+   */
   onBehind(subscription: Subscription): void;
   /** Called when the stream has ended, with the watches that were on it. */
   onLost(subscriptions: readonly Subscription[], error: EtcdError | undefined): void;
@@ -36,7 +39,10 @@ export class WatchStream {
   /** Create requests without a response yet, oldest first. */
   readonly #creating: Placement[] = [];
   readonly #byId = new Map<number, Placement>();
-  /** The watches that were established when progress was requested: the response does not apply to later ones. */
+  /**
+   * The watches that were already established when the pending progress request was sent. Its response does not apply to watches
+   * established later.
+   */
   #bookmarked: Placement[] = [];
   #isClosed = false;
 
@@ -82,7 +88,7 @@ export class WatchStream {
     if (watchId !== undefined) this.#call.send({ cancelRequest: { watchId } });
   }
 
-  /** Ends the stream without a callback, and returns the watches that were on it. */
+  /** Closes the stream without notifying the listener, and returns the watches that were on it. */
   close(): Subscription[] {
     const subscriptions = [...this.#placements.keys()];
     for (const subscription of subscriptions) this.#detach(subscription);
@@ -124,7 +130,10 @@ export class WatchStream {
     }
   }
 
-  /** Starts a watch that the member has created, unless the member's history may differ from the one that the watch has followed. */
+  /**
+   * Handles the member's `created` response for a watch. Starts the watch, unless the member's history may differ from the history
+   * that the watch has followed so far.
+   */
   #establish(placement: Placement, { watchId, header }: WatchResponse): void {
     const { subscription } = placement;
     const { seen, isConfirmed } = subscription;
@@ -157,7 +166,10 @@ export class WatchStream {
   }
 }
 
-/** Delivers a response's events. A fragment may span many revisions, and only the last, possibly incomplete one is held back. */
+/**
+ * Delivers a response's events. A fragmented response may span many revisions. Only the events of its last revision are held back,
+ * because that revision may be incomplete.
+ */
 function deliver(subscription: Subscription, { events, header, fragment }: WatchResponse): void {
   const { listener, partial: whole } = subscription;
   for (const event of events) whole.push(event);

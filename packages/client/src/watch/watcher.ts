@@ -188,7 +188,7 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
     this.#takenCount = 0;
 
     for (const stored of events) {
-      // Convert the event now, because a small protobuf event is a view that would keep a whole network buffer alive.
+      // Convert the event immediately, because even a small protobuf event is a view that would keep a whole network buffer in memory.
       const event = new WatchEvent(stored, this.#keys);
       this.#waiting.push(event);
       this.#waitingBytes += sizeOf(event);

@@ -60,7 +60,7 @@ function folderMessage(path: string): string {
   return `${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`;
 }
 
-/** Copies a stream to a private temporary file. It is unlinked first, so that even a crash leaves no data behind. */
+/** Copies a stream to a private temporary file. The file is unlinked before it is written, so that even a crash leaves no data behind. */
 async function spool(chunks: AsyncIterable<Uint8Array>): Promise<FileHandle> {
   const path = join(tmpdir(), `etcdctl-${randomUUID()}`);
   const handle = await open(path, "wx+", 0o600);

@@ -12,7 +12,7 @@ const interrupt = 3;
 const backspaces = new Set(["\b", "\u007f"]);
 const killLine = "\u0015";
 
-/** The part of standard input that is used here; only a terminal has `setRawMode`. */
+/** The part of the `process.stdin` interface that `Input` uses. Only a terminal has `setRawMode`. */
 export interface InputStream extends AsyncIterable<Uint8Array> {
   readonly isTTY?: boolean;
   setRawMode?(isRaw: boolean): unknown;

@@ -75,7 +75,8 @@ export class NodeShell implements Shell {
   besides(program: string): string {
     const folder = dirname(process.argv[1] ?? "");
 
-    // The commands in `bin/` need Node on the PATH. The launchers of a release archive use its bundled Node.
+    // In a release archive, use the launchers in the parent folder, which run the bundled Node. The commands in `bin/` need Node on
+    // the PATH.
     const isArchive = existsSync(join(folder, "../runtime/node"));
     return join(folder, isArchive ? ".." : ".", program);
   }
@@ -205,7 +206,10 @@ function wordsOfProcess(): string[] {
   return readProcList("cmdline")?.slice(-words.length) ?? words;
 }
 
-/** Returns the environment, with the same treatment of invalid UTF-8 as `wordsOfProcess`. */
+/**
+ * Returns the environment variables. If Node has replaced invalid UTF-8 in an `ETCDCTL_` variable with U+FFFD, rereads its bytes
+ * from /proc.
+ */
 function environmentOfProcess(): Shell["env"] {
   const env = { ...process.env };
   const lossy = Object.keys(env).filter((name) => name.startsWith("ETCDCTL_") && env[name]?.includes("\ufffd"));

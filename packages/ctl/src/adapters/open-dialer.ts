@@ -2,7 +2,7 @@
 import { TlsDialer } from "@etcd-ts/wire/node";
 import type { PageTls } from "../ports/index.ts";
 
-/** Returns a dialer for the flags. Throws if one of their files is unusable. */
+/** Returns a TlsDialer for the given TLS settings. Throws if one of the certificate or key files is unusable. */
 export function openDialer({ cert, key, cacert, serverName = "", insecureSkipVerify }: PageTls): TlsDialer {
   return new TlsDialer({ certFile: cert, keyFile: key, caFile: cacert, serverName, insecureSkipVerify });
 }

@@ -50,7 +50,7 @@ function writeSome(stream: number, bytes: Uint8Array): number {
     const code = (error as NodeJS.ErrnoException).code;
     if (code === "EPIPE") process.exit(brokenPipeCode);
     if (code !== "EAGAIN") throw error;
-    // The other end has made the pipe non-blocking and is slow: there is nothing else to do but wait.
+    // The pipe is full, and another process has made it non-blocking. Sleep briefly before the caller retries the write.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs);
     return 0;
   }

@@ -1,6 +1,7 @@
 /**
- * Stops a child process and its descendants, because a shell script that gets SIGTERM leaves its current command running. The child
- * stays in our process group, so that Ctrl-C and the terminal reach it, and its descendants are therefore found in the process table.
+ * Stops a child process and its descendants, because a shell script that gets SIGTERM leaves its current command running. The
+ * child stays in our process group, so that Ctrl-C and the terminal reach it. Its descendants therefore cannot be signalled as a
+ * group, and are looked up in the process table.
  */
 import { execFileSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
@@ -27,12 +28,12 @@ function signalAll(pids: readonly number[], signal: NodeJS.Signals): void {
     try {
       process.kill(pid, signal);
     } catch {
-      // It has exited meanwhile, or belongs to another user.
+      // The process has already exited, or belongs to another user.
     }
   }
 }
 
-/** Returns those of the processes that still run, and their descendants, parents first. */
+/** Returns the PIDs in `pids` that are still running, together with their descendants. Parents come before their children. */
 function withDescendants(pids: readonly number[]): number[] {
   const parents = readParents();
   if (parents === undefined) return [...pids];

@@ -7,7 +7,7 @@
 export const shells = ["bash", "zsh", "fish", "powershell"] as const;
 export type Shell = (typeof shells)[number];
 
-/** Returns the script for a shell to load. */
+/** Returns the tab completion script of `program` for the given shell. */
 export function completionScript(shell: Shell, program: string): string {
   const name = program.replaceAll("-", "_");
   switch (shell) {

@@ -109,7 +109,10 @@ export class FlagValues {
   }
 }
 
-/** Splits a line of comma-separated values (RFC 4180); an empty line has none. A misplaced quote gets the error of Go's `encoding/csv`. */
+/**
+ * Splits a line into comma-separated values (RFC 4180). An empty line has no values. For a misplaced quote, returns the same error
+ * as Go's `encoding/csv`.
+ */
 function parseCsvLine(line: string): Read<string[]> {
   const items: string[] = [];
   const refuse = (at: number, why: string): Read<string[]> => {

@@ -33,7 +33,7 @@ export function parseFlags(words: readonly string[], values: FlagValues): Argume
 }
 
 interface Taking {
-  /** The remaining words, in reverse order. */
+  /** The command-line words that are not parsed yet, in reverse order. */
   readonly rest: string[];
   readonly values: FlagValues;
 }

@@ -93,7 +93,7 @@ for (const { line, ...expected } of [
   { line: "g k" },
   { line: "--loud get k" },
 ]) {
-  test(`the command line "tool ${line}" gives the expected arguments and flags`, async () => {
+  test(`the command line "tool ${line}" is parsed into the expected arguments and flags`, async () => {
     const { seen, err, code } = await run(...line.split(" "));
     assert.deepEqual({ seen, err, code }, { seen: [{ ...presets, ...expected }], err: "", code: 0 });
   });

@@ -95,7 +95,10 @@ function unknownCommand<Context>(root: Command<Context>, word: string): string {
   return `unknown command ${goQuote(word)} for ${goQuote(nameOf(root))}${hint}`;
 }
 
-/** Returns an error message if `argumentCount`, `choices` or a required flag is violated. Most commands check their arguments later. */
+/**
+ * Returns an error message if the command line violates `argumentCount` or `choices`, or lacks a required flag. Most commands
+ * validate their arguments themselves, in `run`.
+ */
 function wrongArguments<Context>(
   path: CommandPath<Context>,
   { args, flags }: { readonly args: readonly string[]; readonly flags: FlagValues },

@@ -12,7 +12,7 @@ import {
   spellPath,
 } from "./command.ts";
 
-/** The minimum width of the name column. */
+/** The minimum width of the column of command names in the usage text. */
 const nameColumnMin = 11;
 
 /** Returns a command's `--help` text: its description, followed by its usage. */
@@ -67,7 +67,7 @@ const valueWords = {
   duration: " duration",
   stringSlice: " strings",
 };
-/** Returns whether a default is the zero value of its type, which is not shown. For a string flag, "0" is not a zero value. */
+/** Returns whether a flag's default is the zero value of its type, which help does not show. For a string flag, "0" is not a zero value. */
 const isNothing = ({ kind, preset }: Flag): boolean =>
   preset === "" || (kind !== "string" && ["0", "0s", "false"].includes(preset));
 

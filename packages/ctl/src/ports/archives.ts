@@ -38,7 +38,7 @@ export interface ListedTimeline {
   readonly timeline: string;
   readonly parent: { readonly timeline: string; readonly revision: number } | undefined;
   readonly standing: "default" | "undecided" | "side branch" | "superseded";
-  /** The time up to which the timeline is known to hold every change. */
+  /** The time up to which the timeline is known to contain every change. */
   readonly completeAtMs: number;
   readonly reason: string | undefined;
   readonly keyId: string | undefined;
@@ -61,14 +61,14 @@ export interface VerifiedTimeline {
   readonly compactRevision: number;
 }
 
-/** Reads archives. Every method rejects with a message for the user. */
+/** Reads backup archives. When a method fails, it rejects with an error whose message is meant for the user. */
 export interface Archives {
   /** Returns whether an argument names an archive, as opposed to a file. */
   isUrl(text: string): boolean;
   list(source: ArchiveSource): Promise<readonly ListedTimeline[]>;
   verify(source: ArchiveSource): Promise<VerifiedTimeline>;
   restore(source: ArchiveSource, restoring: Restoring): Promise<RestoredPoint>;
-  /** Makes `source.timeline` the default, and returns its path. */
+  /** Makes `source.timeline` the archive's default timeline, and returns its path. */
   setDefault(source: ArchiveSource): Promise<string>;
   /** Deletes the timelines other than the default that ended more than `ageMs` ago. */
   prune(
@@ -79,8 +79,8 @@ export interface Archives {
       onPruned(one: { timeline: string; completeAtMs: number }): void;
     },
   ): Promise<void>;
-  /** Parses a duration as `--backup-retention` takes it, into milliseconds. */
+  /** Parses a duration in the syntax of `--backup-retention`. Returns milliseconds, or undefined if the text is invalid. */
   parseDuration(text: string): number | undefined;
-  /** Passes the bytes of an etcd snapshot file to `write`. */
+  /** Converts the archive to an etcd snapshot file, and passes the file's bytes to `write`. */
   export(source: ArchiveSource, write: (bytes: Uint8Array) => Promise<void>): Promise<RestoredPoint>;
 }

@@ -12,11 +12,11 @@ export interface DataFile {
 
 /** A file or pipe that the user has named as input. */
 export interface InputFile extends DataFile {
-  /** Returns the SHA-256 of the file's first bytes. */
+  /** Returns the SHA-256 of the first `sizeBytes` bytes of the file. */
   sha256(sizeBytes: number): Promise<Uint8Array>;
 }
 
-/** The member that a snapshot is restored to. */
+/** The settings of the member that a snapshot is restored to. */
 export interface Restoring {
   readonly name: string;
   readonly dataDir: string;
@@ -45,7 +45,10 @@ export interface Exporting extends Directory {
   readonly skipsWal?: boolean;
 }
 
-/** The database that was written, and the version of the cluster: `3.7.0`, or undefined when it never had one. */
+/**
+ * The result of an export: the path of the database that was written, and the cluster version, such as `3.7.0`. The version is
+ * undefined if the cluster never had one.
+ */
 export interface Exported {
   readonly path: string;
   readonly clusterVersion: string | undefined;
@@ -54,7 +57,7 @@ export interface Exported {
     readonly quotas: readonly { readonly prefix: Uint8Array }[];
     readonly rateLimits: readonly { readonly name: string }[];
   };
-  /** Warnings about other state that the export left out, one sentence each. */
+  /** Warnings about state that the export left out and that `dropped` does not list. Each is one sentence. */
   readonly warnings?: readonly string[];
   /** The number of WAL entries that were applied to the exported file. Set only if that file is a snapshot. */
   readonly walEntryCount?: number;
@@ -62,13 +65,16 @@ export interface Exported {
 
 /** Reads database files, and creates and maintains data directories. */
 export interface DataFiles {
-  /** Ends the quarantine of a data directory, and returns the quarantine's cause and a description of the data that only it has. */
+  /**
+   * Ends the quarantine of a data directory. Returns the cause of the quarantine, and a description of the data that exists only
+   * in this directory.
+   */
   rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
   open(path: string): Promise<DataFile>;
-  /** Returns the SHA-256 of a file's first bytes. */
+  /** Returns the SHA-256 of the first `sizeBytes` bytes of a file. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;
   restore(file: BoltFile, restoring: Restoring): Promise<void>;
-  /** Creates a data directory from all keys of one revision, and keeps their revisions and leases. */
+  /** Creates a data directory from the records of all keys that existed at `revision`. The keys keep their revisions and leases. */
   restoreKeys(content: { revision: number; records: AsyncIterable<KeyRecord> }, restoring: Restoring): Promise<unknown>;
   /**
    * Runs `restore` on a temporary directory below `scratchDir`, and creates a journal from the result. Resolves with the journal's
@@ -79,11 +85,17 @@ export interface DataFiles {
     scratchDir: string | undefined;
     restore(dataDir: string): Promise<void>;
   }): Promise<string>;
-  /** Returns free pages to the file system. Rejects if the member is still running after `timeoutMs`. */
+  /**
+   * Defragments a stopped member's store, which returns its free pages to the file system. Rejects if the member is still running
+   * after `timeoutMs`.
+   */
   defragment(dataDir: string, timeoutMs: number): Promise<void>;
   /** Makes a member rebuild its store at its next start. Rejects if the member is still running after `timeoutMs`. */
   rebuild(dataDir: string, timeoutMs: number): Promise<void>;
-  /** Makes a member force a new cluster at its next start. Rejects if that is refused, or the member runs for longer than `timeoutMs`. */
+  /**
+   * Makes a stopped member force a new cluster at its next start. Rejects if the recovery is refused, or if the member is still
+   * running after `timeoutMs`.
+   */
   recoverQuorum(
     dataDir: string,
     options: {
@@ -93,15 +105,15 @@ export interface DataFiles {
       readonly backupUrl?: string | undefined;
       readonly acceptsLoss?: boolean;
       readonly isDryRun?: boolean;
-      /** Receives the report of what the recovery can lose. */
+      /** Receives the lines of a report on which writes the recovery can lose. */
       readonly onReport?: (lines: readonly string[]) => void;
     },
   ): Promise<"scheduled" | "planned" | "tokenUsed" | "noData">;
-  /** Withdraws a stopped member's recovery request, and returns whether it had one. */
+  /** Withdraws a stopped member's request for a quorum recovery, and returns whether it had one. */
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
   /** Converts a member's directory for Go etcd. Rejects if the member is still running after `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;
-  /** Copies the v2 data of a stopped member. */
+  /** Copies the v2 data of a stopped member to another directory. */
   backUp(from: Directory, to: Directory): Promise<void>;
   /** Returns whether a directory contains an etcd-ts store. */
   hasStore(dataDir: string): Promise<boolean>;

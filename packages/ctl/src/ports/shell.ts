@@ -36,7 +36,7 @@ export interface FileWriter {
   close(): Promise<void>;
 }
 
-/** The environment that a shell provides to a program. */
+/** The environment in which a command runs: its arguments, input and output, child processes and files. */
 export interface Shell {
   /** The arguments after the program's name. */
   readonly words: readonly string[];
@@ -64,7 +64,7 @@ export interface Shell {
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** The version of etcd-ts, if it is known. */
   readonly ownVersion?: string | undefined;
-  /** Returns the path of another etcd-ts program in the same directory. */
+  /** Returns the path of the named etcd-ts program, which is in the same directory as the running one. */
   besides(program: string): string;
   /** Flushes the output, then exits the process immediately. */
   end(exitCode: number): void;
@@ -90,11 +90,11 @@ export interface Shell {
   /** Fetches a page over HTTP. Rejects with Go's error text if there is no response. */
   fetchPage(question: PageRequest): Promise<PageResponse>;
   /**
-   * Returns the transport of a client, which reloads changed certificate files. Throws if one of them is unusable.
+   * Returns a client transport that reloads the certificate files when they change. Throws if one of the files is unusable.
    * Without this method, a client reads the files once, through `readFile`.
    */
   openTransport?(tls: PageTls): Transport;
-  /** Replaces the clock and the random source of clients, as a simulation must. */
+  /** Replacements for the clock and the random source of clients, which a deterministic simulation needs. */
   readonly clientPorts?: Pick<ClientPorts, "clock" | "random">;
 }
 

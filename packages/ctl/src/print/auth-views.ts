@@ -46,7 +46,7 @@ export function roleListView(response: AuthRoleListResponse): View {
 
 const permissionNames = ["READ", "WRITE", "READWRITE"];
 
-/** Shows the permissions of a role. */
+/** Shows the read and write permissions of a role. */
 export function roleView(role: string, response: AuthRoleGetResponse): View {
   const { header, perm } = response;
   const { WRITE, READ } = authpb.PermissionType;

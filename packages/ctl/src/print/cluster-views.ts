@@ -131,7 +131,7 @@ export function healthView(list: readonly EndpointHealth[]): View {
   };
 }
 
-/** Formats a list as Go does, which writes a nil slice as null. */
+/** Formats a list as a JSON array, or as `null` if it is empty, because Go writes a nil slice as null. */
 function listJson(items: readonly string[]): string {
   return items.length === 0 ? "null" : `[${items.join(",")}]`;
 }

@@ -1,4 +1,7 @@
-/** Formats sizes: in decimal units where the output must match etcd's, and in binary units for quotas, which are set in them. */
+/**
+ * Formats sizes: in decimal units where the output must match etcd's, and in binary units for quotas, because quotas are set in
+ * binary units.
+ */
 const units = ["B", "kB", "MB", "GB", "TB", "PB", "EB"];
 const binaryUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB"];
 
@@ -7,7 +10,7 @@ export function formatBytes(bytes: number): string {
   if (bytes < 10) return `${bytes} B`;
   const power = Math.floor(Math.log(bytes) / Math.log(1000));
   const value = Math.floor((bytes / 1000 ** power) * 10 + 0.5) / 10;
-  // Go rounds a half to the even neighbour.
+  // Round half to even, as Go does.
   const whole = value % 1 === 0.5 ? 2 * Math.round(value / 2) : Math.round(value);
   return `${value < 10 ? value.toFixed(1) : whole} ${units[power]}`;
 }

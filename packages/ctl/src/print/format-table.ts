@@ -1,6 +1,6 @@
 /** Tables with borders, centred upper-case headings and right-aligned cells. */
 
-/** Rows of a table, below their titles. */
+/** The column titles and the rows of a table. */
 export interface Rows {
   readonly titles: readonly string[];
   readonly rows: readonly (readonly string[])[];

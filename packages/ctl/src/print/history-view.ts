@@ -8,7 +8,7 @@ import { leaseName, type View } from "./view.ts";
 const titles = ["revision", "change", "version", "lease", "value"];
 const authorTitles = ["time", "user", "certificate", "address"];
 
-/** Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made each. */
+/** Shows the changes of a key in order. If `authors`, a map from revision to audit record, is given, also shows who made each change. */
 export function historyView(
   changes: readonly mvccpb.Event[],
   authors?: ReadonlyMap<number, inspectpb.AuditedChange>,
@@ -30,7 +30,7 @@ export function historyView(
   return {
     *simple({ decoder }) {
       for (const event of changes) {
-        // A decoded value has many lines, so it follows its row.
+        // A decoded value spans several lines, so it is printed below its row instead of in a column.
         const cells = decoder === undefined ? rowOf(event) : rowOf(event).toSpliced(titles.indexOf("value"), 1);
         yield `${cells.join("\t").trimEnd()}\n`;
         if (decoder !== undefined && event.kv !== undefined && event.type === mvccpb.EventType.PUT)

@@ -1,4 +1,7 @@
-/** Views of lease responses. Their JSON has the header's fields next to the lease's, with different field names in each response. */
+/**
+ * Output formats of lease responses. The JSON format puts the header's fields at the same level as the lease's, and each response
+ * uses different field names.
+ */
 import {
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,

@@ -28,12 +28,12 @@ export function messageJson<T>(type: MessageType<T>, message: T): string {
   return `{${membersOf(type, message).join(",")}}`;
 }
 
-/** Returns the members of a message's JSON object, for merging into another object. */
+/** Returns the `"name":value` pairs of a message's JSON object, for merging into another object. */
 export function membersOf<T>(type: MessageType<T>, message: T): string[] {
   const values = message as Readonly<Record<string, unknown>>;
   const members: string[] = [];
   for (const field of type.fields) {
-    // The output is that of etcdctl 3.7, which does not know this field of response headers.
+    // Omit the response header's `leader_id`, to match the output of Go's etcdctl 3.7, which does not know that field.
     if (field.protoName === "leader_id") continue;
     const value = values[field.localName];
     if (!isEmpty(value)) members.push(`"${field.protoName}":${valueJson(field, value)}`);

@@ -55,7 +55,7 @@ for (const [bytes, text] of [
   [21_500_000, "22 MB"],
   [2_147_483_648, "2.1 GB"],
 ] as const) {
-  test(`formatBytes() writes ${text}`, () => assert.equal(formatBytes(bytes), text));
+  test(`formatBytes() formats a size as ${text}`, () => assert.equal(formatBytes(bytes), text));
 }
 
 test("formatTable() draws borders, centres titles and right-aligns cells", () => {

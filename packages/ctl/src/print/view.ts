@@ -1,4 +1,4 @@
-/** A response with its output formats. A command creates the view, and `--write-out` selects the format. */
+/** Defines View, which holds a response and its output formats. A command creates the view, and `--write-out` selects the format. */
 import type { MessageType, ResponseHeader } from "@etcd-ts/proto";
 import type { Piece } from "../ports/index.ts";
 import { formatTable, type Rows } from "./format-table.ts";
@@ -61,7 +61,7 @@ export interface MessageForms {
   protobuf(): Uint8Array;
 }
 
-/** Returns the JSON and protobuf formats of a message, which need no message-specific code. */
+/** Returns the JSON and protobuf output formats of a message. Both are generated from the message's type. */
 export function messageForms<T>(type: MessageType<T>, message: T): MessageForms {
   return { json: () => messageJson(type, message), protobuf: () => type.encode(message) };
 }
@@ -74,7 +74,7 @@ export function headerFields(header: ResponseHeader | undefined, { isHex }: Styl
   return `"ClusterID" : ${id(clusterId)}\n"MemberID" : ${id(memberId)}\n${revisionLine}"RaftTerm" : ${raftTerm}\n`;
 }
 
-/** Returns the id of a lease as it is shown and typed: sixteen hexadecimal digits. */
+/** Formats a lease id as etcdctl prints and accepts it: sixteen hexadecimal digits. */
 export function leaseName(id: bigint): string {
   return id.toString(16).padStart(16, "0");
 }

@@ -32,7 +32,7 @@ export function bytesOf(text: string): Uint8Array {
   return Uint8Array.from(parts);
 }
 
-/** Returns whether the bytes of a text are valid UTF-8. */
+/** Returns whether a string from `textOf` stands for valid UTF-8, that is, whether it contains no escaped bytes. */
 export function isUtf8(text: string): boolean {
   return !/\p{Surrogate}/u.test(text);
 }

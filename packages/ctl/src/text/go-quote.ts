@@ -17,7 +17,7 @@ const named: Readonly<Record<string, string>> = {
 /** Matches a character that Go prints unescaped: a letter, mark, number, punctuation, symbol or the ASCII space. */
 const printable = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** Returns a text or bytes in double quotes, with everything escaped that a terminal would not show. */
+/** Returns a string or bytes as a double-quoted Go string literal, with all non-printable characters escaped. */
 export function goQuote(value: string | Uint8Array): string {
   const bytes = typeof value === "string" ? bytesOf(value) : value;
   let text = '"';

@@ -2,7 +2,10 @@
 import { controlCharacters, strictText } from "@etcd-ts/data";
 import { goQuote } from "./go-quote.ts";
 
-/** Returns UTF-8 without control characters unchanged, and other bytes quoted and escaped. `isMultiline` allows tabs and line feeds. */
+/**
+ * Returns the bytes as plain text if they are valid UTF-8 without control characters, and otherwise as a quoted, escaped string.
+ * With `isMultiline`, plain text may contain tabs and line feeds.
+ */
 export function terminalText(bytes: Uint8Array, { isMultiline = false } = {}): string {
   const text = strictText(bytes);
   if (text === undefined || text.search(controlCharacters) >= 0) return goQuote(bytes);

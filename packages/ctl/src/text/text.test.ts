@@ -30,11 +30,11 @@ for (const [bytes, quoted] of [
   ["\u00a0\u200b\u{e0001}", '"\\u00a0\\u200b\\U000e0001"'],
   [Uint8Array.of(0x61, 0xff, 0xc3, 0x28), '"a\\xff\\xc3("'],
 ] as const) {
-  test(`goQuote() writes ${quoted} as Go does`, () => assert.equal(goQuote(bytes), quoted));
+  test(`goQuote() quotes its input as ${quoted}, as Go does`, () => assert.equal(goQuote(bytes), quoted));
 }
 
 for (const text of ['"open', '"\\q"', '"\\ud800"', "plain", '"\\400"']) {
-  test(`readQuoted() refuses ${text}`, () => assert.equal(readQuoted(text), undefined));
+  test(`readQuoted() rejects the invalid string ${text}`, () => assert.equal(readQuoted(text), undefined));
 }
 
 for (const [text, value] of [
@@ -45,7 +45,7 @@ for (const [text, value] of [
   ["-5", -5n],
   ["9223372036854775807", 2n ** 63n - 1n],
 ] as const) {
-  test(`parseInteger() reads ${text}`, () => {
+  test(`parseInteger() parses the integer ${text}`, () => {
     assert.deepEqual(parseInteger(text, { base: 0, signed: true }), { ok: true, value });
   });
 }
@@ -70,7 +70,7 @@ for (const [text, ms] of [
   ["100ms", 100],
   ["2us", 0.002],
 ] as const) {
-  test(`readGoDuration() reads ${text}`, () =>
+  test(`readGoDuration() parses the duration ${text}`, () =>
     assert.deepEqual(readGoDuration(text, goQuote), { ok: true, value: ms }));
 }
 
@@ -92,7 +92,7 @@ for (const [ms, text] of [
   [61_500, "1m1.5s"],
   [7_200_000, "2h0m0s"],
 ] as const) {
-  test(`formatGoDuration() writes ${text}`, () => assert.equal(formatGoDuration(ms), text));
+  test(`formatGoDuration() formats a duration as ${text}`, () => assert.equal(formatGoDuration(ms), text));
 }
 
 for (const [prefix, end] of [
@@ -100,7 +100,7 @@ for (const [prefix, end] of [
   [[0x61, 0xff], [0x62]],
   [[0xff, 0xff], [0]],
 ] as const) {
-  test(`prefixEnd() of ${prefix} is ${end}`, () => {
+  test(`prefixEnd() of the bytes [${prefix}] returns [${end}]`, () => {
     assert.deepEqual(prefixEnd(Uint8Array.from(prefix)), Uint8Array.from(end));
   });
 }

@@ -38,7 +38,7 @@ export const pointFlags: readonly Flag[] = [
   },
 ];
 
-/** The flag of commands that restore into a temporary store. */
+/** The `--scratch-dir` flag, for commands that restore an archive into a temporary store. */
 export const scratchFlag: Flag = {
   name: "scratch-dir",
   kind: "string",
@@ -106,12 +106,12 @@ export async function readingArchive<Result>(
   }
 }
 
-/** Formats the time of a point in RFC 3339, as `--to-time` takes it. */
+/** Formats the time of an archive point in RFC 3339, the format that `--to-time` accepts. */
 export function timeOf({ timeMs }: ArchivePoint): string {
   return new Date(timeMs).toISOString();
 }
 
-/** Formats a point, as in `revision 7 (2026-01-31T09:30:00.000Z)`. */
+/** Formats a point in an archive's history, as in `revision 7 (2026-01-31T09:30:00.000Z)`. */
 export function describePoint(point: ArchivePoint): string {
   return `revision ${point.revision} (${timeOf(point)})`;
 }

@@ -1,4 +1,4 @@
-/** `etcdutl rebuild`: the repair for a member whose store is corrupt. */
+/** `etcdutl rebuild`: repairs a member whose store is corrupt. */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";

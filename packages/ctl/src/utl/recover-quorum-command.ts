@@ -1,4 +1,4 @@
-/** `etcdutl recover-quorum`: the recovery from the permanent loss of a majority of members. */
+/** `etcdutl recover-quorum`: recovers a cluster that has permanently lost a majority of its members. */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";

@@ -1,4 +1,7 @@
-/** `etcdutl rejoin`: ends the quarantine of a data directory, by setting its data aside or, with `--keep-data`, by keeping it. */
+/**
+ * `etcdutl rejoin`: ends the quarantine of a data directory. It moves the directory's data aside, or keeps the data in use with
+ * `--keep-data`.
+ */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";

@@ -1,11 +1,14 @@
-/** `etcdutl snapshot restore` for the output of `etcdctl export`: a new cluster whose keys have their original revisions. */
+/** `etcdutl snapshot restore` for the output of `etcdctl export`: creates a new cluster whose keys have their original revisions. */
 import type { KeyFile, KeyRecord } from "@etcd-ts/data";
 import { type DataFile, ExitError, exitCodes, type Restoring } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { ProgressLine, readKeyFile } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
-/** Restores an export and returns true. Returns false if the file cannot be opened or is not JSON, so it can be read as a snapshot. */
+/**
+ * If the file is an export, restores it and returns true. Returns false if the file cannot be opened or is not JSON, so that the
+ * caller can read it as a snapshot.
+ */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,
   { path, restoring }: { path: string; restoring: Restoring },
@@ -37,12 +40,12 @@ async function beginsLikeJson(input: DataFile): Promise<boolean> {
   const start = new Uint8Array(64);
   await input.read(start, 0);
 
-  // Leaves out byte order marks, and the zero bytes of UTF-16.
+  // Drop byte order marks and the zero bytes of UTF-16.
   const ascii = start.filter((byte) => byte > 0 && byte < 0x80);
   return /^\s*\{\s*"/.test(String.fromCharCode(...ascii));
 }
 
-/** Throws unless the file holds a whole cluster with its revisions and TTLs. Returns the cluster's revision. */
+/** Throws unless the file is an export of all of a cluster's keys, with their revisions and TTLs. Returns the cluster's revision. */
 async function checkRestorable(file: KeyFile, { acceptsEdits }: { acceptsEdits: boolean }): Promise<number> {
   const { prefix, revision = 0 } = file.header ?? {};
   if (prefix?.length !== 0 || revision === 0) {

@@ -5,7 +5,7 @@ import { checkStructure } from "./database-file.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 const checksumBytes = 32;
-/** A block size that divides the size of every database. A remainder of `checksumBytes` shows that a checksum is appended. */
+/** The size of every database file is a multiple of this many bytes. A remainder of `checksumBytes` shows that a checksum is appended. */
 const blockBytes = 512;
 
 /** Fails the command if the checksum is wrong or cut short, and warns if the file has none. */

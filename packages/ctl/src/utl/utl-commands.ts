@@ -166,7 +166,7 @@ export const hashKvCommand: Command<UtlSession> = {
   },
 };
 
-/** Exits with an error unless the directory contains a store of this implementation. */
+/** Exits with an error unless the directory contains an etcd-ts store. */
 async function checkDirectory({ files }: UtlSession, dataDir: string): Promise<void> {
   if (await files.hasStore(dataDir)) return;
   throw new ExitError(exitCodes.error, `stat ${dataDir}/member/store: no such file or directory`);

@@ -10,9 +10,9 @@ export interface V2Cluster {
   readonly endpoints: readonly string[];
   readonly tls: PageTls;
   readonly user: { readonly name: string; readonly password: string } | undefined;
-  /** Timeout for the start of a member's response. */
+  /** Maximum time to wait for the first part of a member's response. */
   readonly timeoutMs: number;
-  /** Prints every request as a curl command. */
+  /** Whether to print every request as a curl command. */
   readonly isDebug: boolean;
 }
 

@@ -35,5 +35,5 @@ for (const [key, path] of [
   ["/", "/keys/"],
   ["/two words?", "/keys/two%20words%3F"],
 ] as const) {
-  test(`keyPath() of ${key} is ${path}`, () => assert.equal(keyPath(key), path));
+  test(`keyPath() converts the key ${key} to the URL path ${path}`, () => assert.equal(keyPath(key), path));
 }

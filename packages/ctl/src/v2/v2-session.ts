@@ -6,7 +6,7 @@ import { ClusterError, parseJson, V2Client, type V2Request } from "./v2-client.t
 /** Exit codes of the v2 commands, which differ from those of v3. */
 export const v2ExitCodes = { badArgs: 1, badConnection: 2, badAuth: 3, serverError: 4, notHealthy: 5 } as const;
 
-/** The response of a member that refuses a request for keys. */
+/** The error response of the v2 keys API. */
 export interface V2Refusal {
   readonly errorCode: number;
   readonly message: string;
@@ -59,7 +59,7 @@ export class V2Session {
     throw new ExitError(1);
   }
 
-  /** Creates a client with the endpoints of all members, or with `--no-sync` only the given ones. */
+  /** Creates a client for the endpoints of all members. With `--no-sync`, it uses only the endpoints that the user gave. */
   async client({ isSynced = true }: { readonly isSynced?: boolean } = {}): Promise<V2Client> {
     const { globals } = this;
     const client = new V2Client(this.shell, {

@@ -47,7 +47,7 @@ export class Backoff {
   /** Replaces a stale token if needed, then waits before the next attempt. Rejects on a permanent error, unless the signal has aborted. */
   async recover(error: unknown): Promise<void> {
     if (this.#options.signal?.aborted === true) return;
-    // `lostWatcher` is how the Election service reports that its own watch was refused.
+    // The Election service returns `lostWatcher` when its internal watch was refused, so treat that error like a stale token.
     if (error instanceof EtcdError && (isStaleToken(error) || error.code === "lostWatcher")) {
       const refusal = await this.logInAgain(anyKey);
       if (refusal !== undefined && refusal.code !== "permissionDenied") throw refusal;
@@ -56,8 +56,8 @@ export class Backoff {
   }
 
   /**
-   * Replaces a stale token by reading a range: the client logs in again when a unary call needs it. Returns the error if the cluster
-   * still refuses the read, and undefined if the read succeeded or failed with a transient error.
+   * Replaces a stale token by sending a Range request, because the client logs in again whenever a unary call needs it. Returns
+   * the error if the cluster still refuses the read, and undefined if the read succeeded or failed with a transient error.
    */
   async logInAgain({ key, rangeEnd }: Interval): Promise<EtcdError | undefined> {
     const request = { key: key.length === 0 ? anyKey.key : key, rangeEnd, countOnly: true, serializable: true };

@@ -1,4 +1,4 @@
-/** `etcdctl snapshot backup-status`: the continuous backup of each endpoint. */
+/** `etcdctl snapshot backup-status`: prints the status of each endpoint's continuous backup. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { type backuppb, formatGoDuration, grpcCodes } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

@@ -15,7 +15,10 @@ export interface ClientReports {
   readonly missing: readonly string[];
 }
 
-/** Fetches the client activity from every voting member, whether or not it is among the endpoints. Failed requests do not reject. */
+/**
+ * Fetches the client activity from every voting member, whether or not it is among the endpoints. It does not reject if a request
+ * fails.
+ */
 export async function readClientReports(session: Session): Promise<ClientReports> {
   const client = await session.client();
   const { endpoints } = await session.cluster();

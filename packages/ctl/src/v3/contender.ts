@@ -48,7 +48,7 @@ export class Contender {
     parts.lease.signal.addEventListener("abort", () => this.#lose("session expired"));
   }
 
-  /** Grants the lease and starts to keep it alive. */
+  /** Grants a lease, starts to keep it alive, and returns a contender that uses it. */
   static async create(session: Session, options: ContenderOptions): Promise<Contender> {
     const client = await session.client();
     const lease = await client.lease(options.ttlSeconds).catch((error: unknown) => {
@@ -63,8 +63,8 @@ export class Contender {
   }
 
   /**
-   * Waits to be first in the queue and resolves to the revision that confirmed it, or to undefined if `lost` or `interrupt` aborts
-   * first. Rejects if the cluster refuses.
+   * Waits until this contender is first in the queue, and resolves to the revision at which that was confirmed. Resolves to
+   * undefined if `lost` or `interrupt` aborts first. Rejects if a request fails with a permanent error.
    */
   async win(interrupt: AbortSignal): Promise<number | undefined> {
     const signal = AbortSignal.any([interrupt, this.lost]);
@@ -143,7 +143,7 @@ export class Contender {
         if (response.kvs[0]?.createRevision !== createRevision) return this.#loseKey();
         revision = revisionOf(response);
       } catch {
-        // The key cannot be read for now. A user who lost access cannot renew the lease either, so the lease will expire.
+        // Ignore the failed read of the key. If the user has lost access, the lease cannot be renewed either, so it will expire.
       }
     }
   }

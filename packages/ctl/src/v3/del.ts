@@ -10,7 +10,7 @@ import { keyRange } from "./get.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
-/** The grace period before deleting a range that was not confirmed with a flag. */
+/** The delay before `del` deletes a range that was not confirmed with a flag, so that the user can interrupt it. */
 const gracePeriodMs = 2_000;
 
 /** The flags of `del`. A `del` request inside `etcdctl txn` accepts them too. */

@@ -2,7 +2,7 @@
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodeNames } from "@etcd-ts/proto";
 
-/** Formats an error for display and for scripts. */
+/** Formats an error in the wording of Go's etcdctl, which scripts rely on. */
 export function errorText(error: unknown): string {
   if (!(error instanceof EtcdError)) return error instanceof Error ? error.message : String(error);
   if (error.code === "deadlineExceeded") return "context deadline exceeded";

@@ -1,4 +1,7 @@
-/** Finds who made the changes to a key. Each member logs the requests that it served, so all members are queried. */
+/**
+ * Finds who made the changes to a key, from the audit logs. Each member logs only the requests that it served, so all members are
+ * queried.
+ */
 import { services } from "@etcd-ts/client";
 import { type inspectpb, mvccpb } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../ports/index.ts";

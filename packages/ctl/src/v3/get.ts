@@ -114,7 +114,8 @@ function sortingOf(flags: FlagValues): { sortOrder: SortOrder; sortTarget: SortT
   const sortTarget = target === "" ? SortTarget.KEY : sortTargets[target.toUpperCase()];
   if (sortTarget === undefined) throw new ExitError(exitCodes.badFeature, `bad sort target ${target}`);
 
-  // Keys are already in order, and a sort request would make the member read all of them first.
+  // Do not request a sort for ascending key order: keys are already in that order, and a sort would make the member read all of them
+  // first.
   const isUsual = sortTarget === SortTarget.KEY && sortOrder === SortOrder.ASCEND;
   return { sortTarget, sortOrder: isUsual ? SortOrder.NONE : sortOrder };
 }

@@ -67,7 +67,10 @@ interface Stretch {
   readonly from: number;
   /** The cluster's revision when the history was requested. */
   readonly revision: number;
-  /** The revision of the last change, if the key exists. Otherwise a progress notification marks the end. */
+  /**
+   * The revision of the key's last change, at which reading stops. Undefined if the key does not exist, in which case a progress
+   * notification marks the end.
+   */
   readonly until: number | undefined;
 }
 

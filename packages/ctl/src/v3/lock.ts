@@ -1,4 +1,7 @@
-/** `etcdctl lock` and `etcdctl elect`: one holder at a time. A holder that loses its lock or leadership stops its job and fails. */
+/**
+ * `etcdctl lock` and `etcdctl elect`: acquire a lock or a leadership, which has one holder at a time. If the holder loses it, the
+ * command stops the program that it runs, and fails.
+ */
 import { services } from "@etcd-ts/client";
 import { RangeResponse } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
@@ -11,7 +14,7 @@ import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
 const refuse = (message: string): ExitError => new ExitError(exitCodes.badArgs, message);
-/** TTL of an election's lease, and of a lock's when `--ttl` is not positive, as in etcd. */
+/** The default TTL of an election's lease, as in Go's etcdctl. It also applies to a lock's lease if `--ttl` is not positive. */
 const ttlSecondsDefault = 60;
 
 /** Returns a signal that aborts when the user interrupts the program. */
@@ -38,9 +41,12 @@ interface TurnOptions extends ContenderOptions {
   readonly errorPrefix: string;
 }
 
-/** Acquires the lock or leadership, runs `hold`, and releases it. Throws for a lost lock if any, and otherwise the earliest error. */
+/**
+ * Acquires the lock or leadership, runs `hold`, and releases it. If the lock was lost, throws an error that says so. Otherwise
+ * throws the first error that occurred, if any.
+ */
 async function takeTurn(session: Session, { hold, errorPrefix, ...options }: TurnOptions): Promise<void> {
-  // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt ends the program.
+  // Create the client before the interrupt handler is installed, so that Ctrl-C at the password prompt exits the program.
   await session.client();
   const interrupt = interruptSignal(session);
 

@@ -186,8 +186,8 @@ class Mirror {
   }
 
   /**
-   * Repeats a request until its cluster responds; a batch that is applied twice leaves the same keys and values. Before the first key
-   * is copied, requests are not retried, because an unreachable cluster then probably means a wrong address.
+   * Retries a request until the cluster responds. That is safe, because applying a batch twice leaves the same keys and values.
+   * Before the first key is copied, requests are not retried, because an unreachable cluster then probably means a wrong address.
    */
   #call<Request, Response>(
     client: EtcdClient,

@@ -27,14 +27,14 @@ export async function readMemberFigures(session: Session): Promise<MemberFigures
   return found.filter((one) => one !== undefined);
 }
 
-/** One line of a page of metrics. `labels` is the text between the braces. */
+/** One sample line of Prometheus metrics text. `labels` is the text between the braces. */
 export interface Sample {
   readonly name: string;
   readonly labels: string;
   readonly value: number;
 }
 
-/** Returns the samples of a page of metrics, in order. */
+/** Parses Prometheus metrics text, and returns its samples in order. */
 export function samplesOf(text: string): Sample[] {
   return [...text.matchAll(line)].map(([, name = "", labels = "", value]) => ({ name, labels, value: Number(value) }));
 }

@@ -1,4 +1,4 @@
-/** Builds the URLs of the HTTP pages that a member serves next to gRPC, such as `/metrics`. */
+/** Builds the URLs of the HTTP endpoints that a member serves in addition to gRPC, such as `/metrics`. */
 import type { Session } from "./session.ts";
 
 /** Returns the URL of an HTTP page at an endpoint. An endpoint without a scheme gets `https` if the flags ask for TLS. */

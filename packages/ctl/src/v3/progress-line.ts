@@ -14,7 +14,7 @@ export interface Progress {
   readonly total?: number | undefined;
 }
 
-/** Shows progress on stderr, in place. */
+/** Shows progress on stderr, on a single line that each update overwrites. */
 export class ProgressLine {
   readonly #shell: Shell;
   readonly #title: string;

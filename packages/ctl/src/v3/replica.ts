@@ -1,4 +1,7 @@
-/** `etcdctl replica`: the status and the promotion of a cluster that was started with `--replica-of`. Upstream etcdctl has no such command. */
+/**
+ * `etcdctl replica`: shows the status of, or promotes, a cluster that was started with `--replica-of`. Go's etcdctl has no such
+ * command.
+ */
 import { services } from "@etcd-ts/client";
 import type { replicapb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

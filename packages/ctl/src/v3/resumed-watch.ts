@@ -86,7 +86,10 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     return this.#stream;
   }
 
-  /** Advances `#nextRevision` past the last revision that a response covers. This is safe because a response holds whole revisions. */
+  /**
+   * Advances `#nextRevision` past the last revision that a response covers. This is safe because the events of one revision are
+   * never split across responses.
+   */
   #note({ header, events, created }: WatchResponse): void {
     const last = events.at(-1)?.kv?.modRevision;
     const isCaughtUp = events.length === 0 && (!created || this.#nextRevision === 0);

@@ -17,9 +17,9 @@ const secrets = new Set(["password", "user", "auth-jwt-token"]);
 
 /** Options of a call, and how the program exits if it fails. */
 export interface SessionCall extends CallOptions {
-  /** The exit code; default: 1. */
+  /** The program's exit code if the call fails. Default: 1. */
   readonly exitCode?: number;
-  /** Text printed before the reason, which then follows in parentheses. */
+  /** Text that begins the error message if the call fails. The reason for the failure follows it in parentheses. */
   readonly complaint?: string;
 }
 
@@ -68,7 +68,7 @@ export class Session {
     return this.#cluster;
   }
 
-  /** Creates another client, with the timeouts of the global flags. */
+  /** Creates an additional client for the given cluster, with the timeouts from the global flags. */
   async connect(cluster: Cluster): Promise<EtcdClient> {
     // A negative duration means no limit, like 0.
     const limitMs = (name: string): number => Math.max(0, this.flags.durationMs(name));
@@ -107,7 +107,8 @@ export class Session {
     { exitCode, complaint, ...options }: SessionCall = {},
   ): Promise<Response> {
     const client = await this.client();
-    // Encoding would replace the bytes with U+FFFD, and so make different names or passwords equal.
+    // Reject invalid UTF-8. Encoding the request would replace invalid bytes with U+FFFD, which would make different names or
+    // passwords equal.
     const [field] = Object.entries(request).find(([, value]) => typeof value === "string" && !isUtf8(value)) ?? [];
     if (field !== undefined) throw new ExitError(exitCodes.error, `the ${field} contains invalid UTF-8`);
 
@@ -141,7 +142,7 @@ export class Session {
     return errorText(error);
   }
 
-  /** Prints a response. Exits the program if it does not support the requested format. */
+  /** Prints a response. Exits the program if the view does not support the requested format. */
   show(view: View): void {
     const style = { isHex: this.flags.isOn("hex"), valuesOnly: this.valuesOnly, format: this.format };
     const shown = showView(view, { ...style, decoder: this.decoder });

@@ -15,7 +15,7 @@ const example = `  # Save a snapshot of the member at 127.0.0.1:2379
   # Save a snapshot of another member, over TLS
   etcdctl --endpoints=https://10.0.0.2:2379 --cacert=ca.crt --cert=client.crt --key=client.key snapshot save backup.db`;
 
-/** A block size that divides the size of every database file. A complete snapshot is such a file followed by a SHA-256. */
+/** The size of every database file is a multiple of this many bytes. A complete snapshot is such a file followed by its SHA-256. */
 const blockBytes = 512;
 const checksumBytes = 32;
 
@@ -98,7 +98,10 @@ const restoreFlags: readonly Flag[] = [
   { name: "mark-compacted", kind: "bool", preset: "false", usage: "See etcdutl snapshot restore --help" },
 ];
 
-/** Defines a subcommand that runs `etcdutl`. Without the subcommand, etcdctl would print its help and exit with 0, misleading scripts. */
+/**
+ * Defines an `etcdctl snapshot` subcommand that forwards to `etcdutl`. If the subcommand did not exist, etcdctl would print its
+ * help and exit with 0, which a script would mistake for success.
+ */
 function forwarded(name: string, own: readonly Flag[]): Command<Session> {
   return {
     use: `${name} <filename>`,

@@ -8,7 +8,7 @@ import { readQuoted } from "../text/index.ts";
 /** Matches one quoted or bare word. As in Go, only ASCII white space separates words, so a no-break space can be part of a key. */
 const word = /"[^"\\]*(?:\\[^\n][^"\\]*)*"|'[^']*'|[^'" \t\n\f\r][^ \t\n\f\r]*/g;
 
-/** Returns the words of a line. An invalid escape is a fatal error. */
+/** Splits a line into words, and removes their quotes. Throws an ExitError for an invalid escape sequence. */
 export function splitLine(line: string): string[] {
   return Array.from(line.matchAll(word), ([text]) => {
     if (text.startsWith("'")) return text.slice(1, -1);

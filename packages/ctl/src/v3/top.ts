@@ -163,7 +163,10 @@ class KeySpace {
     return revision;
   }
 
-  /** Counts changes indefinitely, and recounts all keys if it missed changes through compaction. Rejects if the watch is refused. */
+  /**
+   * Watches and counts changes indefinitely. If it missed changes because they were compacted, it recounts all keys. Rejects if
+   * the watch is refused.
+   */
   async follow(firstRevision: number): Promise<never> {
     const { shell } = this.#session;
     const client = await this.#session.client();
@@ -182,7 +185,7 @@ class KeySpace {
     }
   }
 
-  /** Renders the prefixes by write rate and then by size, and resets the write counts. */
+  /** Renders a table of the prefixes, sorted by write rate and then by key count, and resets the write counts. */
   table({ intervalMs, rowsMax, watched }: PartsView): string {
     const parts = [...this.#parts].filter(([, { keys, puts, deletes }]) => keys + puts + deletes > 0);
     parts.sort(([, one], [, other]) => other.puts + other.deletes - one.puts - one.deletes || other.keys - one.keys);
@@ -214,7 +217,10 @@ class KeySpace {
     }
   }
 
-  /** Returns the leading path segments of a key with their trailing slash, or the whole key if it has no more segments. */
+  /**
+   * Returns the group that a key is counted under: the prefix and the next `#depth` path segments, with their trailing slash.
+   * Returns the whole key if it has fewer segments.
+   */
   #partOf(key: Uint8Array): Uint8Array {
     let at = this.#prefix.length;
     // Skip a leading slash, so that it does not count as an empty first segment.

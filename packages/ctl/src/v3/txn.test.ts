@@ -15,7 +15,7 @@ for (const { line, ...expected } of [
   { line: 'mod( "k" ) = "0"', target: CompareTarget.MOD, result: EQUAL, modRevision: 0 },
   { line: 'lease("k") = "1f"', target: CompareTarget.LEASE, result: EQUAL, lease: 31n },
 ]) {
-  test(`parseCompare() reads ${line}`, () => {
+  test(`parseCompare() parses the comparison ${line}`, () => {
     const compare = parseCompare(line);
     assert.deepEqual({ ...compare, ...expected, key: bytesOf("k") }, compare);
   });
@@ -27,7 +27,7 @@ for (const [line, complaint] of [
   ['hue("k") = "0"', 'malformed comparison: hue("k") = "0" (unknown target hue)'],
   ['mod("k") = "x"', 'invalid txn compare request: mod("k") = "x"'],
 ] as const) {
-  test(`parseCompare() refuses ${line}`, () => {
+  test(`parseCompare() rejects the invalid comparison ${line}`, () => {
     assert.throws(() => parseCompare(line), { exitCode: 3, message: complaint });
   });
 }

@@ -57,7 +57,10 @@ For example:
   },
 };
 
-/** Reads lines up to an empty one, which is required: a truncated transaction would have a different effect. */
+/**
+ * Reads and parses lines up to the next empty line. Throws if the input ends first, because a truncated transaction would have a
+ * different effect.
+ */
 async function readPart<Item>({ shell }: Session, parse: (line: string) => Item | Promise<Item>): Promise<Item[]> {
   const items: Item[] = [];
   for (;;) {
@@ -82,7 +85,7 @@ const requestCommands: Command<Session> = {
   ],
 };
 
-/** Parses a request that is written like the arguments of `etcdctl`. */
+/** Parses one request of a transaction: a `put`, `get` or `del` command with its arguments and flags. */
 async function parseRequest({ shell }: Session, line: string): Promise<RequestOp> {
   const words = splitLine(line);
   if (words.length < 2) throw invalid(`invalid txn compare request: ${line}`);
@@ -114,7 +117,7 @@ const results: Readonly<Record<string, CompareResult>> = {
 };
 const shortTargets: Readonly<Record<string, string>> = { ver: "version", c: "create", m: "mod", val: "value" };
 
-/** Reads a condition such as `mod("key") > "0"`. */
+/** Parses a comparison such as `mod("key") > "0"`. */
 export function parseCompare(line: string): Compare {
   const malformed = (why = ""): ExitError => invalid(`malformed comparison: ${line}${why}`);
   const open = line.indexOf("(");

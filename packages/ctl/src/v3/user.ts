@@ -1,4 +1,4 @@
-/** `etcdctl user`: users, their passwords and roles. */
+/** `etcdctl user`: manages users, their passwords and their roles. */
 import { services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

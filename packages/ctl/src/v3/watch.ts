@@ -66,7 +66,7 @@ function splitArguments(
 
 function watchRequest(flags: FlagValues, range: readonly string[]): Partial<WatchCreateRequest> {
   const [first = ""] = range;
-  // etcd treats the second argument as the range end only if there is no third.
+  // Go's etcdctl treats the second argument as the range end only if there is no third.
   const end = range.length === 2 ? range[1] : undefined;
   const isPrefix = flags.isOn("prefix");
   if (end !== undefined && isPrefix) throw refuse(endWithPrefix);
@@ -165,7 +165,10 @@ async function readWatches(session: Session): Promise<void> {
   }
 }
 
-/** Returns the watch that a typed line describes, or the reason why the line is skipped. Wrong flags end the program. */
+/**
+ * Parses a line of interactive input. Returns the watch that it describes, or the reason why the line is skipped. Throws an
+ * ExitError for invalid flags.
+ */
 function parseWatchLine(session: Session, words: readonly string[]): Following | string {
   const hasKey = words.length >= 2 || (session.shell.env["ETCDCTL_WATCH_KEY"] ?? "") !== "";
   if (!hasKey) return "command type or key is not provided";

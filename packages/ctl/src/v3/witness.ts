@@ -1,4 +1,7 @@
-/** `etcdctl witness`: the tie-breaker of a cluster with an even number of voters. Upstream etcdctl has no such command. */
+/**
+ * `etcdctl witness`: manages the witness, which breaks ties in a cluster with an even number of voters. Go's etcdctl has no such
+ * command.
+ */
 import { services } from "@etcd-ts/client";
 import type { witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

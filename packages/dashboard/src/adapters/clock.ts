@@ -1,4 +1,4 @@
-/** The clock of the browser, and work that is repeated while the page is visible. */
+/** Reads the browser's clock, and runs periodic tasks while the page is visible. */
 
 /** Returns the current time in milliseconds since the Unix epoch, on the browser's clock. */
 export function nowMs(): number {
@@ -25,8 +25,9 @@ export function oncePerFrame(run: () => void): () => void {
 }
 
 /**
- * Runs a function at once, and again after each pause, while the page is visible. It also runs as soon as the page is shown again.
- * Without `pauseMs` it runs once. The returned function stops the loop, and aborts the signal passed to `run`. `run` must not throw.
+ * Calls `run` immediately, and again after each pause of `pauseMs`, while the page is visible. It also calls `run` as soon as the
+ * page is shown again. Without `pauseMs`, it calls `run` only once. The returned function stops the loop, and aborts the signal
+ * passed to `run`. `run` must not throw.
  */
 export function repeatWhileVisible(
   pauseMs: number | undefined,

@@ -18,7 +18,10 @@ export interface PlotOptions {
   readonly format: (value: number) => string;
   /** Whether axis ticks are at powers of two, as for byte sizes. */
   readonly isBinary: boolean;
-  /** Called with the index of the sample under the pointer, or undefined when it leaves. All graphs share one cursor. */
+  /**
+   * Called with the index of the sample under the pointer, or with undefined when the pointer leaves the graph. All graphs share
+   * one cursor.
+   */
   readonly onPoint: (step: number | undefined) => void;
 }
 
@@ -35,7 +38,7 @@ const sharedCursor = "etcd";
 const leftPx = 58;
 const spanSecondsMin = 10;
 
-/** A graph in an element, until `remove` is called. Its colours are fixed when it is created. */
+/** A graph that is drawn in a DOM element until `remove` is called. Its colours are fixed when it is created. */
 export class Plot {
   readonly #plot: UPlot;
   readonly #colorOf: ColorReader;
@@ -105,7 +108,10 @@ export class Plot {
 
 const powersOfTwo = Array.from({ length: 50 }, (_, power) => 2 ** power);
 
-/** uPlot's point options. They draw a dot only for a value between two gaps, which no line would show. */
+/**
+ * uPlot's options for points. They draw a dot only for a value between two gaps, which would otherwise be invisible because no
+ * line passes through it.
+ */
 const lonePoints: UPlot.Series.Points = {
   show: false,
   size: 4,

@@ -18,7 +18,7 @@ export interface Changes {
   readonly isCut: boolean;
 }
 
-/** The keys to watch and the start revision, which defaults to now. */
+/** The keys to watch, and the start revision. By default, the watch starts at the current revision. */
 export interface FollowOptions {
   readonly prefix: ByteString;
   readonly fromRevision?: number | undefined;

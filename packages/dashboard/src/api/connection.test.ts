@@ -50,7 +50,7 @@ const refusals = [
 ] as const;
 
 for (const [status, value, failure, words] of refusals)
-  test(`a response with status ${status} is reported as ${failure}`, async () => {
+  test(`a response with status ${status} is reported as a RequestError whose failure is ${failure}`, async () => {
     const refused = memberThatSays(status, value).connection.ask("api/cluster");
     const error = await refused.catch((reason: unknown) => reason);
     assert.ok(error instanceof RequestError);

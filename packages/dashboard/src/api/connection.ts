@@ -30,7 +30,7 @@ export class Connection {
     this.#http = http;
   }
 
-  /** Returns a request's parsed JSON response. Throws a `RequestError` unless it succeeded. */
+  /** Sends a request and returns its parsed JSON response. Throws a `RequestError` unless the request succeeded. */
   async ask<T>(path: string, call: Call = {}): Promise<T> {
     const reply = await this.reply(path, call);
     if (reply.status < 200 || reply.status > 299) throw errorOfReply(reply);

@@ -1,4 +1,7 @@
-/** Reads and writes v3 keys through the JSON gateway. Bytes become byte strings, revisions numbers, and lease IDs hexadecimal. */
+/**
+ * Reads and writes v3 keys through the JSON gateway. It converts bytes to byte strings, revisions to numbers, and lease IDs to
+ * hexadecimal.
+ */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Call, Connection } from "./connection.ts";
 
@@ -32,7 +35,7 @@ export interface RangeOptions {
   readonly revision?: number;
   readonly limit?: number;
   readonly form?: "keys" | "count";
-  /** Whether the leader must confirm that this member is up to date. */
+  /** Whether the read is linearizable: the leader must confirm that this member is up to date. */
   readonly isLinearizable?: boolean;
 }
 

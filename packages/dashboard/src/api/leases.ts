@@ -1,4 +1,4 @@
-/** Leases, which give their attached keys a TTL. */
+/** The dashboard's client for leases, which give their attached keys a TTL. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 import { decimalId, hexId } from "./key-values.ts";

@@ -1,4 +1,4 @@
-/** Users, roles and permissions of v3. */
+/** The dashboard's client for the users, roles and permissions of the v3 API. */
 import type { ByteString } from "../lib/byte-string.ts";
 import type { Connection } from "./connection.ts";
 
@@ -31,7 +31,7 @@ export class Users {
     this.#connection = connection;
   }
 
-  /** Returns a token for a user. */
+  /** Logs in with a user name and password, and returns the auth token. */
   async logIn(name: string, password: string): Promise<string> {
     const { token } = await this.#ask<{ token: string }>("authenticate", { name, password });
     return token;

@@ -18,7 +18,7 @@ const fullShare = 0.8;
 /** Maximum number of Raft entries by which a member may lag before the page warns. */
 const lagMax = 5_000;
 
-/** Assesses the cluster as one member sees it. */
+/** Returns the first problem found in a member's report of the cluster, or else an assessment that the cluster is healthy. */
 export function assessCluster(cluster: ClusterReport): Assessment {
   for (const rule of rules) for (const assessment of rule(cluster)) return assessment;
   const leader = cluster.members.find(({ id }) => id === cluster.leader);
@@ -43,7 +43,7 @@ export function nameOf(member: MemberSummary | undefined): string {
   return member?.name || member?.peerUrls[0] || member?.id || "unknown member";
 }
 
-/** Returns whether the log is in PostgreSQL: only a journal server has no peer URL. */
+/** Returns whether the cluster keeps its log in a PostgreSQL journal. Only a journal server has no peer URL. */
 function usesJournal({ members, self }: ClusterReport): boolean {
   return members.find(({ id }) => id === self)?.peerUrls.length === 0;
 }

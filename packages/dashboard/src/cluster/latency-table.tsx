@@ -4,7 +4,7 @@ import { formatMs } from "../lib/format.ts";
 import { type Column, Table } from "../ui/index.ts";
 import { nameOf } from "./assess-cluster.ts";
 
-/** Shows the round trips between all members. */
+/** Shows the round-trip time between each pair of members. */
 export function LatencyTable({ cluster: { members } }: { readonly cluster: ClusterReport }) {
   const to = members.map(
     (other): Column<MemberSummary> => ({

@@ -1,4 +1,4 @@
-/** The cluster's load in the last hour, with one line per member, so that an outlier is visible without a baseline. */
+/** Graphs of the cluster's load in the last hour. Each member has its own line, so that an outlier stands out from the other members. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { Graph, type GraphLine, timesOfAll, useHistories } from "../graphs/index.ts";
 import { formatMs, threeDigits } from "../lib/format.ts";
@@ -6,12 +6,12 @@ import { nameOf } from "./assess-cluster.ts";
 
 const colors = ["--line-1", "--line-2", "--line-3", "--line-4", "--line-5"];
 
-/** Shows three graphs of the last hour. */
+/** Shows three graphs of the members' load in the last hour. */
 export function Pulse({ cluster }: { readonly cluster: ClusterReport }) {
   const members = cluster.members.slice(0, colors.length);
   const away = members.filter(({ isReachable }) => !isReachable).map(({ id }) => id);
   const windows = useHistories({ members: members.map(({ id }) => id), away, span: "hour", now: cluster.now });
-  // A restarted member has a shorter history than the others.
+  // Use one time axis that covers all members, because a restarted member has a shorter history than the others.
   const timesMs = timesOfAll(windows, "hour");
   const linesOf = (figures: Parameters<(typeof windows)[number]["sum"]>[0]): GraphLine[] =>
     members.map((member, at) => ({

@@ -1,9 +1,9 @@
-/** The status of a cluster that follows another cluster's backup. */
+/** A notice that shows the status of a replica: a cluster that follows another cluster's backup. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatSpan } from "../lib/format.ts";
 import { Notice } from "../ui/index.ts";
 
-/** Shows how far a replica has followed its primary; nothing for other clusters. */
+/** Shows how far a replica has followed its primary. Renders nothing for a cluster that has never been a replica. */
 export function ReplicaNotice({ cluster: { replica } }: { readonly cluster: ClusterReport }) {
   if (replica === undefined || replica.state === "none") return null;
   const { state, revision, lagMs, timeline, problem } = replica;

@@ -28,7 +28,7 @@ export function timesOfAll(windows: readonly FigureWindow[], span: SpanName): nu
 /** A sliding window of one member's metric samples, one for each time step. `add` appends new steps and drops the oldest. */
 export class FigureWindow {
   readonly #span: (typeof spans)[SpanName];
-  /** The start times of the steps, in order and without a gap. */
+  /** The start time of each sampling interval in the window, in order and without gaps. */
   #timesMs: number[] = [];
   readonly #series = new Map<FigureName, (number | null)[]>();
 
@@ -36,7 +36,7 @@ export class FigureWindow {
     this.#span = spans[span];
   }
 
-  /** The start times of the known steps. */
+  /** The start time of each sampling interval in the window. */
   get timesMs(): readonly number[] {
     return this.#timesMs;
   }
@@ -46,7 +46,7 @@ export class FigureWindow {
     const { stepMs, steps } = this.#span;
     const endMs = (this.#timesMs.at(-1) ?? now - stepMs * steps) + stepMs;
     if (stepMs < spans.hour.stepMs) return Math.max(endMs, now - fineMs + stepMs);
-    // Coarse samples are needed only for the time before the one-second samples.
+    // Request coarse samples only for the period that precedes the member's one-second samples.
     return this.#timesMs.length === 0 ? undefined : Math.min(endMs, now - fineMs - 2 * stepMs);
   }
 
@@ -71,7 +71,7 @@ export class FigureWindow {
     this.#timesMs = this.#timesMs.slice(-steps);
   }
 
-  /** Returns the sum of some series at each of these times, or null where none of them has a value. */
+  /** Returns the sum of the named series at each of `timesMs`, or null where none of the series has a value. */
   sum(names: readonly FigureName[], timesMs: readonly number[] = this.#timesMs): (number | null)[] {
     const [originMs = 0] = this.#timesMs;
     return timesMs.map((timeMs) => {

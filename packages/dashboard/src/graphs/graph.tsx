@@ -4,7 +4,7 @@ import { onResize, onThemeChange, openPlot, type Plot, type PlotData, type PlotL
 import { formatTime } from "../lib/format.ts";
 import { useApp } from "../ui/index.ts";
 
-/** A line with its name and its value at each moment. */
+/** A line of a graph, with its name and its value at each timestamp. */
 export interface GraphLine extends PlotLine {
   readonly name: string;
   readonly values: readonly (number | null)[];

@@ -1,26 +1,27 @@
 /**
- * The names below one prefix, of which only those that have been shown are loaded. An unloaded range is a gap, which records its number
- * of keys. A gap's number of rows is exact if each key is a row, and otherwise an estimate that every loaded slice corrects.
+ * The names below one prefix. Only the names that have been shown are loaded, in slices. An unloaded range is a gap, which records
+ * its number of keys. A gap's number of rows is exact if each key is a row. Otherwise it is an estimate, which is corrected
+ * whenever a slice is loaded.
  *
  * Invariants: slices are sorted by name and disjoint; no two gaps are adjacent.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 
-/** A name below a prefix. */
+/** A key or folder directly below a prefix. */
 export interface Child {
-  /** The part after the prefix. A folder's name ends with the separator. */
+  /** The part of the key after the prefix. A folder's name ends with the separator. */
   readonly name: ByteString;
   /** The number of keys that start with the prefix and this name; undefined if they are not counted. */
   readonly count: number | undefined;
   readonly isFolder: boolean;
 }
 
-/** A run of loaded names, in order. */
+/** A sequence of consecutive names that are loaded, in order. */
 export interface Slice {
   readonly children: readonly Child[];
 }
 
-/** A run of names that are not loaded yet. */
+/** A sequence of consecutive names that are not loaded yet. */
 export interface Gap {
   readonly keys: number;
   readonly rows: number;
@@ -31,7 +32,7 @@ export interface WantedPage {
   readonly gap: Gap;
   /** The name to continue after; undefined at the start of the list. */
   readonly after: ByteString | undefined;
-  /** The number of keys to skip; undefined if the names directly follow loaded ones. */
+  /** The number of keys that the request skips; undefined if the wanted page directly follows names that are already loaded. */
   readonly offset: number | undefined;
   /** The number of the gap's rows that remain above the loaded page. */
   readonly rowsBefore: number;
@@ -45,7 +46,7 @@ export interface Renewal {
   readonly limit: number;
 }
 
-/** The number of names requested at once. */
+/** The number of names that one request loads. */
 export const sliceLength = 200;
 /** The number of extra rows to load above the requested row, so that a little scrolling needs no request. */
 const leadRows = 60;
@@ -103,7 +104,7 @@ export class ChildList {
     const parts = [
       ...(meetsBefore ? [] : [{ keys: keysBefore, rows: Math.max(1, rowsBefore) }]),
       ...(fresh.length === 0 ? [] : [{ children: fresh }]),
-      // If the request returned no names, no gap is kept after this slice.
+      // If the page has no new names, do not keep a gap after it.
       ...(meetsNext || fresh.length === 0
         ? []
         : [{ keys: keysBehind, rows: Math.max(1, Math.round(keysBehind / keysPerRow)) }]),
@@ -158,7 +159,10 @@ export class ChildList {
     return [...old.keys()];
   }
 
-  /** Updates a name's key count after a key was created (1) or deleted (-1). Adds a new name, and removes one whose count reaches 0. */
+  /**
+   * Updates the key count of a child (a key or folder) after a key was created (1) or deleted (-1). Adds the child if it is new,
+   * and removes it if its count reaches 0.
+   */
   count({ name, isFolder }: Pick<Child, "name" | "isFolder">, change: 1 | -1): void {
     const at = this.#parts.findIndex((part) => (nameAtEnd(part) ?? "") >= name);
     const part = this.#parts[at];
@@ -168,7 +172,10 @@ export class ChildList {
     } else if (change === 1) this.#insert({ name, count: 1, isFolder }, at < 0 ? this.#parts.length : at);
   }
 
-  /** Inserts a name into part `at`, the first slice that ends after the name, or into the part before. A gap just grows by one row. */
+  /**
+   * Inserts a name into the part at index `at`, which is the first slice that ends after the name, or into the preceding part. If
+   * the name belongs in a gap, the gap only grows by one row.
+   */
   #insert(child: Child, at: number): void {
     const part = this.#parts[at];
     const before = this.#parts[at - 1];
@@ -192,7 +199,7 @@ export class ChildList {
   }
 }
 
-/** Returns the number of rows of a part. */
+/** Returns the number of rows that a loaded slice or an unloaded gap occupies. */
 function rowsIn(part: Slice | Gap): number {
   return "children" in part ? part.children.length : part.rows;
 }

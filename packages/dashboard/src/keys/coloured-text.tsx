@@ -2,7 +2,7 @@
 import { useMemo } from "preact/hooks";
 import { type Language, syntaxTokens } from "../lib/syntax-tokens.ts";
 
-/** Shows the text in the colours of its language, or plain without one. */
+/** Shows the text with syntax highlighting, or as plain text if `language` is undefined. */
 export function ColouredText({ text, language }: { readonly text: string; readonly language: Language | undefined }) {
   return useMemo(() => {
     const tokens = language === undefined ? [{ text, scope: undefined }] : syntaxTokens(text, language);

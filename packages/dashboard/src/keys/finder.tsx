@@ -13,7 +13,7 @@ import { ExportDialog } from "./transfer/export-dialog.tsx";
 import { ImportDialog } from "./transfer/import-dialog.tsx";
 import { TreeView } from "./tree-view.tsx";
 
-/** The finder's current position, and the callbacks that change it. */
+/** The prefix and the key that the key browser currently shows, and the callbacks that change them. */
 export interface FinderOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;

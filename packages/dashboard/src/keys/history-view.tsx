@@ -37,7 +37,7 @@ interface HistoryViewOptions {
   readonly entry: Entry;
   /** Whether the key was deleted after `entry`. */
   readonly isDeleted: boolean;
-  /** Undefined if the user may not write the key. */
+  /** Called to restore the key to an earlier version. Undefined if the user may not write the key. */
   readonly onRestore: ((version: Entry) => void) | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** One key: its value, revisions, TTL and edit actions. It updates when other clients change the key. */
+/** The pane that shows one key: its value, revisions, TTL and edit actions. It updates when other clients change the key. */
 import { useEffect, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -16,7 +16,7 @@ import { ValueView } from "./value-view.tsx";
 /** How often to poll the key for changes. */
 const lookMs = 2_000;
 
-/** The key to show. `onCount` is called when this page creates or deletes it. */
+/** The key to show. `onCount` is called when the user creates or deletes the key in this pane. */
 export interface KeyPaneOptions {
   readonly space: KeySpace;
   readonly name: ByteString;
@@ -90,7 +90,10 @@ interface HistoryOptions {
   readonly onRestored: () => void;
 }
 
-/** Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user saw. */
+/**
+ * Shows a key's history, which reloads when the key changes. An open restore dialog keeps the revision that the user saw when
+ * opening it.
+ */
 function History({ space, entry, isDeleted, onRestored }: HistoryOptions) {
   const [restoration, setRestoration] = useState<Restoration>();
   const restore = (version: Entry) => setRestoration({ version, seen: isDeleted ? undefined : entry });

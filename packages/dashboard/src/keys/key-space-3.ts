@@ -68,7 +68,7 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const { key: first, rangeEnd } = prefixRange(prefix);
       for (let key: ByteString | undefined = first; key !== undefined; ) {
         const { found } = await keyValues.range({ key, rangeEnd, limit: removedAtOnce, form: "keys" });
-        // The smallest key after the last one found.
+        // The next batch starts at the smallest possible key after the last key found.
         const next: ByteString | undefined = found.length < removedAtOnce ? undefined : `${found.at(-1)!.key}\0`;
         const isDone = await keyValues.deleteRange({ key, rangeEnd: next ?? rangeEnd, seenRevision });
         if (!isDone) throw new ConflictError();

@@ -2,7 +2,7 @@
 import type { ByteString } from "../lib/byte-string.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
-/** A key as it was read, with the revision that guards a change to it. */
+/** A key and its value as they were read. A later write is conditional on `revision`. */
 export interface Entry {
   readonly key: ByteString;
   readonly value: ByteString;
@@ -55,13 +55,13 @@ export interface KeySpace {
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
   /** Returns the version of the key that precedes `entry`, or undefined if there is none. v2 has no history, and omits this method. */
   readonly before?: (entry: Entry) => Promise<Entry | undefined>;
-  /** Writes a key, unless it has changed since `seen`. */
+  /** Writes a key, unless it has changed since it was read as `writing.seen`. */
   write(writing: Writing): Promise<Outcome>;
-  /** Deletes a key, unless it has changed since `seen`. */
+  /** Deletes a key, unless it has changed since it was read as `seen`. */
   remove(seen: Entry): Promise<Outcome>;
   /**
-   * Deletes all keys with a prefix, in batches. In v3 it stops with a `ConflictError` at keys created or changed since
-   * `seen`; v2 cannot detect those.
+   * Deletes all keys with a prefix, in batches. In v3, it stops with a `ConflictError` if it reaches a key that was created or
+   * changed since `seen`. v2 cannot detect such keys.
    */
   removeAll(prefix: ByteString, seen: Extent): Promise<void>;
 }

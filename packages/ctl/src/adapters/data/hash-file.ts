@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 
-/** The thread's program. It is text because the commands are bundled into single files. */
+/** The source code of the worker thread. It is a string because each command is bundled into a single file. */
 const program = `
 const { parentPort, workerData: { descriptor, sizeBytes } } = require("node:worker_threads");
 const hash = require("node:crypto").createHash("sha256");
@@ -14,7 +14,7 @@ for (let at = 0, size = 1; at < sizeBytes && size > 0; at += size) {
 parentPort.postMessage(hash.digest());
 `;
 
-/** Returns the hash of the first `sizeBytes` of an open file; rejects when it cannot be read. */
+/** Returns the SHA-256 of the first `sizeBytes` of an open file. Rejects if the file cannot be read. */
 export async function hashFile(descriptor: number, sizeBytes: number): Promise<Uint8Array> {
   const worker = new Worker(program, { eval: true, execArgv: [], workerData: { descriptor, sizeBytes } });
   const [digest] = (await once(worker, "message")) as [Uint8Array];

@@ -1,4 +1,4 @@
-/** Backup archives in folders and S3 buckets, read with the server's own code. */
+/** Reads backup archives from folders and S3 buckets, using the server's own code. */
 import {
   exportArchive,
   isArchiveUrl,

@@ -104,7 +104,7 @@ class NodeClusterFolder implements ClusterFolder {
     if (readdirSync(ca).length > 0)
       throw new ExitError(exitCodes.error, `${ca} already exists, and init overwrites nothing: choose another folder`);
 
-    // Of two commands that create the same cluster, only one can create the lock file.
+    // If two commands create the same cluster concurrently, only one of them can create the lock file.
     this.#lock = openSync(join(ca, "lock"), "wx", privateFile);
     if (!tryLockDescriptor(this.#lock) || this.exists("ca/cluster.json")) throw this.#inUse();
   }
@@ -125,7 +125,8 @@ function moveInto(from: string, to: string): void {
       continue;
     }
 
-    // After `sudo etcdutl cert renew`, a member that runs in this folder must still be able to read its files.
+    // When running as root, keep the owner of the replaced file. After `sudo etcdutl cert renew`, a member that runs in this folder
+    // must still be able to read its files.
     if (existing !== undefined && process.geteuid?.() === 0) chownSync(source, existing.uid, existing.gid);
     renameSync(source, target);
   }

@@ -1,4 +1,7 @@
-/** X.509 with ECDSA P-256 keys, which Go, OpenSSL, Java and browsers all accept. The library is loaded on first use. */
+/**
+ * Creates and reads X.509 certificates with ECDSA P-256 keys, which Go, OpenSSL, Java and browsers all accept. The X.509 library
+ * is loaded on first use.
+ */
 import {
   createPrivateKey,
   createPublicKey,
@@ -44,7 +47,7 @@ export const nodePki: Pki = {
     const caKeys = await importKeys(ca.key);
     const usages = { server: x509.ExtendedKeyUsage.serverAuth, client: x509.ExtendedKeyUsage.clientAuth };
     const names = request.hosts.map((value) => ({ type: isIP(value) === 0 ? "dns" : "ip", value }) as const);
-    // As an object, the name is taken literally. The library would interpret quotes, backslashes and `#` in a string.
+    // Pass the name as an object, so that it is taken literally. In a string, the library would interpret quotes, backslashes and `#`.
     const name = [{ utf8String: request.name }];
 
     const certificate = await x509.X509CertificateGenerator.create({

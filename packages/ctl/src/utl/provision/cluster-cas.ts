@@ -47,8 +47,8 @@ export async function createCas(draft: ClusterDraft, generation: number): Promis
 }
 
 /**
- * Renews the trusted CAs that expire before `untilMs`, and returns whether there were any. A CA keeps its key and subject, so its old and
- * new certificates verify the same certificates, and they can be distributed in any order.
+ * Renews the trusted CAs that expire before `untilMs`, and returns whether there were any. A renewed CA keeps its key and subject,
+ * so either of its certificates verifies everything that it has issued, and the files can be distributed in any order.
  */
 export async function extendCas(draft: ClusterDraft, untilMs: number): Promise<boolean> {
   let isExtended = false;
@@ -83,7 +83,7 @@ export function caBundle(draft: ClusterDraft, kind: CaKind): string {
     .join("");
 }
 
-/** Writes the trusted CAs into the holders' folders and, for members, the revocation lists. */
+/** Writes the trusted CA certificates into the folder of each given member or user. Members also get the revocation lists. */
 export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
   for (const kind of caKinds) {
     const bundle = caBundle(draft, kind);

@@ -54,7 +54,7 @@ export class ClusterDraft {
     if (this.read(path) !== content) this.#changes.set(path, content);
   }
 
-  /** Writes the changes and the record, then deletes the `obsolete` files. */
+  /** Writes the changed files and the cluster record, then deletes the `obsolete` files. */
   commit(obsolete: readonly string[] = []): void {
     this.#changes.set(recordPath, `${JSON.stringify(this.record, undefined, 2)}\n`);
 
@@ -76,7 +76,7 @@ export interface DraftUse {
   readonly use: (draft: ClusterDraft) => Promise<void> | void;
 }
 
-/** Locks the folder that the command's first argument names, and passes its draft to `use`. */
+/** Locks the folder that the command's first argument names, and calls `use` with a ClusterDraft of that folder. */
 export async function withDraft(session: UtlSession, { create, use }: DraftUse): Promise<void> {
   const dir = dirOf(session);
   let folder: ClusterFolder | undefined;

@@ -3,7 +3,7 @@
  * their folders have been moved to other machines. It holds no secret.
  */
 
-/** The path of the record in the cluster's folder. */
+/** The path of the cluster record, relative to the cluster's folder. */
 export const recordPath = "ca/cluster.json";
 
 /** The kind of a CA. The client CA signs the certificates of client ports and users, and the peer CA signs those of peer ports. */
@@ -22,7 +22,7 @@ export interface MemberAddress {
   readonly host: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** 0 if there is no metrics listener. */
+  /** Port of the metrics listener, or 0 if there is none. */
   readonly metricsPort: number;
 }
 
@@ -37,12 +37,12 @@ export interface Member extends MemberAddress {
   validityMs: number;
 }
 
-/** The holder of a client certificate. */
+/** A user of the cluster, who has a client certificate. */
 export interface User {
   readonly kind: "user";
   readonly folder: string;
   readonly name: string;
-  /** Whether the certificate has no common name, and so is not a login. */
+  /** Whether the certificate is for a browser. Such a certificate has no common name, and so does not log in as any user. */
   readonly isBrowser: boolean;
   validityMs: number;
 }
@@ -50,12 +50,15 @@ export interface User {
 /** A member or user, each of which has a folder with certificates. */
 export type Holder = Member | User;
 
-/** A certificate that was issued. It stays in the record until it expires, so that it can be revoked after a renewal. */
+/**
+ * A certificate that was issued. It stays in the cluster record until it expires, so that it can still be revoked after a renewal
+ * has replaced it.
+ */
 export interface Issued {
   readonly folder: string;
   readonly name: CertificateName;
   readonly serial: string;
-  /** The generation of the CA that signed it. */
+  /** The generation of the CA that signed this certificate. */
   readonly generation: number;
   readonly expiresMs: number;
   revokedMs?: number;
@@ -70,7 +73,7 @@ export interface ClusterSettings {
   readonly skipsPeerSanVerification: boolean;
 }
 
-/** The steps of a CA rotation, in order. `none` is the state before and after one. */
+/** The steps of a CA rotation, in order. `none` means that no rotation is in progress. */
 export const rotationSteps = ["none", "trust", "clients", "members", "retire"] as const;
 
 /** The last step of a CA rotation whose files were written. */
@@ -80,7 +83,10 @@ export type RotationStep = (typeof rotationSteps)[number];
 export interface ClusterRecord {
   readonly format: 1;
   readonly settings: ClusterSettings;
-  /** The generation of the current client and peer CAs. A rotation creates the next one, and increments this when it ends. */
+  /**
+   * The generation of the current client and peer CAs. A rotation creates CAs of the next generation, and increments this field
+   * when it ends.
+   */
   generation: number;
   rotation: RotationStep;
   holders: Holder[];
@@ -92,7 +98,7 @@ export function membersOf({ holders }: ClusterRecord): Member[] {
   return holders.filter((holder) => holder.kind === "member");
 }
 
-/** Returns the holders of client certificates, the administrator first. */
+/** Returns the users in the cluster record, with the administrator first. */
 export function usersOf({ holders }: ClusterRecord): User[] {
   return holders.filter((holder) => holder.kind === "user");
 }
@@ -103,7 +109,10 @@ export function trustedGenerations({ generation, rotation }: ClusterRecord): num
   return rotation === "retire" ? [generation + 1] : [generation, generation + 1];
 }
 
-/** Returns the generation of the CA that signs a holder's certificates now. A rotation moves users to the new CA before members. */
+/**
+ * Returns the generation of the CA that currently signs the certificates of a member or user. A rotation moves users to the new CA
+ * before members.
+ */
 export function issuingGeneration({ generation, rotation }: ClusterRecord, { kind }: Holder): number {
   const firstStep = kind === "user" ? "clients" : "members";
   return rotationSteps.indexOf(rotation) >= rotationSteps.indexOf(firstStep) ? generation + 1 : generation;
@@ -114,12 +123,12 @@ export function caKindOf(name: CertificateName): CaKind {
   return name === "peer" ? "peer" : "client";
 }
 
-/** Returns the names of a holder's certificates. */
+/** Returns the names of the certificates that a member or user has. */
 export function certificatesOf({ kind }: Holder): CertificateName[] {
   return kind === "member" ? ["server", "peer"] : ["client"];
 }
 
-/** Returns the record in a file's text, or undefined if it is damaged or of another format. */
+/** Parses the text of `cluster.json`. Returns undefined if it is corrupt or has an unknown format. */
 export function parseRecord(text: string): ClusterRecord | undefined {
   try {
     const record = JSON.parse(text) as ClusterRecord;

@@ -2,7 +2,7 @@
 import type { ClusterDraft } from "./cluster-draft.ts";
 import type { Holder } from "./cluster-record.ts";
 
-/** Returns the instructions to copy the holders' `tls` folders, with one line for each. */
+/** Returns the instructions to copy the `tls` folders of the given members and users, with one line for each folder. */
 export function copyText(draft: ClusterDraft, holders: readonly Holder[]): string {
   const lines = holders.map((holder) => {
     const destination =

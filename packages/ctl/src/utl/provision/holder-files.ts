@@ -1,4 +1,4 @@
-/** The folder of a member or user: its certificates, and its `etcd.yaml` or `env`. */
+/** Writes the folder of a member or user: its certificates, and its `etcd.yaml` or `env`. */
 import type { CertificateRequest } from "../../ports/index.ts";
 import { dayMs, periodOf, readCa, writeTrust } from "./cluster-cas.ts";
 import type { ClusterDraft } from "./cluster-draft.ts";
@@ -17,11 +17,11 @@ import { userEnvironment } from "./user-environment.ts";
 /** The path of the backup's encryption key, of which each member gets a copy. */
 export const backupKeyPath = "ca/backup.key";
 
-/** The time for which an expired certificate stays in the record, in case this machine's clock is ahead. */
+/** How long an expired certificate stays in the cluster record, in case this machine's clock is ahead. */
 const expiredRetentionMs = 365 * dayMs;
 const loopbackAddresses = ["127.0.0.1", "::1"];
 
-/** Adds members or users to the record, and writes their folders. Throws if one of the folders exists. */
+/** Adds members or users to the cluster record, and writes their folders. Throws if one of the folders exists. */
 export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
   for (const { folder } of holders) draft.requireAbsent(folder);
   draft.record.holders.push(...holders);
@@ -31,8 +31,9 @@ export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]
 }
 
 /**
- * Writes new certificates into a holder's folder, and any of its other files that are missing. With `keepsKeys`, existing keys are
- * certified again, so that a program that reads the files during the change always finds a matching pair.
+ * Writes new certificates into the folder of a member or user, and any of its other files that are missing. With `keepsKeys`, the
+ * new certificates use the existing private keys, so that a program that reads the files during the change always finds a matching
+ * pair.
  */
 export async function issueCertificates(
   draft: ClusterDraft,
@@ -79,9 +80,9 @@ function identityOf(holder: Holder, certificate: CertificateName): Identity {
   if (holder.kind === "user")
     return { name: holder.name, hasCommonName: !holder.isBrowser, hosts: [], usages: ["client"] };
 
-  // The space keeps the common name from being taken for a user or a host.
+  // The common name contains a space, so that it cannot be mistaken for a user name or a host name.
   const subject = { name: `member ${holder.name}`, hasCommonName: true };
-  // Members on one machine connect to each other from a loopback address, and so does an SSH tunnel.
+  // Include the loopback addresses, because connections from a member on the same machine, or through an SSH tunnel, come from them.
   const hosts = [holder.host, ...loopbackAddresses];
   return certificate === "peer"
     ? { ...subject, hosts: [...new Set(hosts)], usages: ["server", "client"] }

@@ -1,4 +1,4 @@
-/** Host names and IP addresses, as `etcdutl init` reads them and writes them into URLs. */
+/** Parses host names and IP addresses for `etcdutl init`, and formats them as URLs. */
 import type { MemberAddress } from "./cluster-record.ts";
 
 const dnsLabel = /^[a-z\d_]([a-z\d_-]{0,61}[a-z\d])?$/;
@@ -11,7 +11,7 @@ export function parseHost(text: string): string | undefined {
 
   const name = host.replace(/\.$/, "");
   const isWellFormed = name.length <= dnsNameLengthMax && name.split(".").every((label) => dnsLabel.test(label));
-  // A URL parser rewrites numbers such as 10.1 or 010.0.0.1, which programs read in different ways.
+  // Reject names that a URL parser rewrites, such as 10.1 or 010.0.0.1, because programs interpret them in different ways.
   return isWellFormed && urlHostOf(name) === name ? name : undefined;
 }
 
@@ -20,7 +20,7 @@ function urlHostOf(host: string): string | undefined {
   return URL.canParse(url) ? new URL(url).hostname : undefined;
 }
 
-/** Returns the kind of a host that `parseHost` has accepted. */
+/** Returns whether a host is an IPv4 address, an IPv6 address or a DNS name. The host must have passed `parseHost`. */
 export function kindOfHost(host: string): "ipv4" | "ipv6" | "dns" {
   if (host.includes(":")) return "ipv6";
   return /^[\d.]+$/.test(host) ? "ipv4" : "dns";

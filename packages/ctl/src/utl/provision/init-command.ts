@@ -13,7 +13,7 @@ import { planMembers } from "./plan-members.ts";
 import { refusal } from "./refusal.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
-/** The flags that apply to the whole cluster, and so only to its first `init`. */
+/** The flags that apply to the whole cluster. They can be used only with the first `init`, which creates the cluster. */
 const clusterFlags: readonly Flag[] = [
   {
     name: "cluster-name",
@@ -124,7 +124,7 @@ async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<voi
 function newRecord(session: UtlSession): ClusterRecord {
   const { flags, provisioning } = session;
   const name = flags.text("cluster-name") || `etcd-${provisioning.pki.randomHex(6)}`;
-  // The server takes its default token to mean that the cluster has no name.
+  // "etcd-cluster" is the default cluster token, which the server interprets as a cluster without a name.
   if (!/^[a-z\d][\w.-]{0,63}$/i.test(name) || name === "etcd-cluster")
     throw refusal(
       `invalid --cluster-name ${goQuote(name)}: use up to 64 letters, digits, ".", "_" and "-", and not "etcd-cluster"`,

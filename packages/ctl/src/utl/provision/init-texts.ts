@@ -1,4 +1,4 @@
-/** The next steps that `etcdutl init` prints. */
+/** Formats the instructions that `etcdutl init` prints when it has finished. */
 import type { ClusterDraft } from "./cluster-draft.ts";
 import { type Member, membersOf } from "./cluster-record.ts";
 import { backupKeyPath } from "./holder-files.ts";

@@ -1,4 +1,4 @@
-/** The text of a member's `etcd.yaml`: mutual TLS, authentication, `join`, and the settings of the production checklist. */
+/** Generates a member's `etcd.yaml`, with mutual TLS, authentication, `join`, and the settings of the production checklist. */
 import { type ClusterRecord, type Member, membersOf } from "./cluster-record.ts";
 import { clientUrlOf, kindOfHost, peerUrlOf, urlOf } from "./hosts.ts";
 
@@ -81,7 +81,7 @@ function operationLines({ settings }: ClusterRecord): string[] {
   ];
 }
 
-/** Quotes a text for YAML, in which every JSON string is valid. */
+/** Quotes a string for YAML. It uses JSON syntax, because every JSON string is valid YAML. */
 function quoted(text: string): string {
   return JSON.stringify(text);
 }

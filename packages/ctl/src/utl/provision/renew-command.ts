@@ -1,4 +1,4 @@
-/** `etcdutl cert renew`: issues certificates again. It uses no network, so it also works after everything has expired. */
+/** `etcdutl cert renew`: reissues certificates. It uses no network, so it works even after all certificates have expired. */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
 import { extendCas, writeTrust } from "./cluster-cas.ts";

@@ -23,7 +23,10 @@ interface Check {
   readonly expectation: Expectation;
 }
 
-/** Returns one line for each port that does not meet the expectation, and for each member of the cluster that the record lacks. */
+/**
+ * Returns one line for each port that does not meet the expectation, and for each member of the cluster that is missing from the
+ * cluster record.
+ */
 export async function findRotationProblems(check: Check): Promise<string[]> {
   const problems = await checkAllPorts(check);
   if (problems.length === 0) return [];
@@ -84,7 +87,10 @@ async function probeCredentials(draft: ClusterDraft, ca: Credentials): Promise<C
   return { key, cert: await draft.pki.issue(request, ca) };
 }
 
-/** Returns a line for each cluster member missing from `cluster.json`. It would get no new files, so the rotation would lock it out. */
+/**
+ * Returns a line for each cluster member that is missing from `cluster.json`. Such a member would get no new files, so the
+ * rotation would lock it out.
+ */
 function checkMemberList(draft: ClusterDraft, { port, text }: { port: string; text: string }): string[] {
   let names: string[];
   try {

@@ -1,4 +1,4 @@
-/** The text of a user's `env` file, which points `etcdctl` at the cluster and at the certificates next to the file. */
+/** Generates a user's `env` file, which points `etcdctl` at the cluster and at the certificates next to the file. */
 import { type ClusterRecord, membersOf, type User } from "./cluster-record.ts";
 import { clientUrlOf } from "./hosts.ts";
 

@@ -9,7 +9,7 @@ const validityMsMin = 1000;
 /** The maximum value of `--validity`, which equals the validity period of a CA. */
 const validityMsMax = 3650 * dayMs;
 
-/** Sets how long new certificates are valid. */
+/** The `--validity` flag, which sets how long new certificates are valid. */
 export const validityFlag: Flag = {
   name: "validity",
   kind: "string",

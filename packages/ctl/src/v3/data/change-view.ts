@@ -17,7 +17,7 @@ const shownBytesMax = 64;
 const signs = { create: "+", update: "~", delete: "-" } as const;
 const lineSigns = { same: " ", removed: "-", added: "+" } as const;
 
-/** Returns one line with the key and excerpts of its values. */
+/** Formats a change as one line, with a sign for the action, the key, and excerpts of its values. */
 export function changeLine(change: KeyChange): string {
   return `${signs[actionOf(change)]} ${goQuote(change.key)} ${valuesOf(change)}\n`;
 }
@@ -50,12 +50,12 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
     return `  ${lineSigns[line.kind]} ${terminalText(bytesOf(line.text), { isMultiline: true })}\n`;
   });
 
-  // A masked Secret shows only its metadata changes, which must not be mistaken for the whole difference.
+  // The diff of a masked Kubernetes Secret shows only changes to its metadata, so add a note that the masked data may differ too.
   const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes('"<masked>"');
   return heading + body.join("") + (isMasked ? "    (the masked data may differ too)\n" : "");
 }
 
-/** Returns a JSON line with both states of the key, in the form of an export's lines. */
+/** Returns a JSON line with the old and new state of the key, each in the format of a line of an export. */
 export function changeJson(change: KeyChange): string {
   const { key, current, target } = change;
   const before = current === undefined ? "" : `,"old":${recordJson(current)}`;
@@ -68,7 +68,7 @@ export function skipLine(key: Uint8Array, reason: string): string {
   return `! ${goQuote(key)} skipped: ${reason}\n`;
 }
 
-/** Returns the same as `skipLine` as a JSON line. */
+/** Returns the JSON line for a key that was left unchanged although it differs. It is the JSON form of `skipLine`. */
 export function skipJson(key: Uint8Array, reason: string): string {
   return `{"action":"skip",${bytesMember("key", key)},"reason":${JSON.stringify(reason)}}\n`;
 }

@@ -69,7 +69,10 @@ function sourceNames({ args }: Session): Sides<SourceName> {
   return { before: parseSourceName(before), after: parseSourceName(after) };
 }
 
-/** Opens both sources and passes them to `use`. A file is opened first, to learn a key that a user with a limited role may read. */
+/**
+ * Opens both sources and passes them to `use`. A file is opened before a cluster, because connecting needs a key that the user may
+ * read, and the file provides one.
+ */
 function withSides(
   session: Session,
   { names, prefix }: { names: Sides<SourceName>; prefix: Uint8Array | undefined },

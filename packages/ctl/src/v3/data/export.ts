@@ -78,7 +78,7 @@ async function checkNotEmptying(
   throw new ExitError(exitCodes.error, `${problem}, so ${path} was left as it is; ${advice}`);
 }
 
-/** Returns false for a missing file, an empty file and an export without keys. */
+/** Returns whether the file at `path` has content. A missing file, an empty file and an export without keys have none. */
 async function hasContent(shell: Shell, path: string): Promise<boolean> {
   const existing = await shell.openInput?.(path).catch(() => undefined);
   if (existing === undefined) return false;
@@ -124,7 +124,10 @@ async function exportSource(
   }
 }
 
-/** Returns the prefix that the export covers completely, if any. If the source is a file, that is at most the file's own prefix. */
+/**
+ * Returns the prefix whose keys the export contains completely, or undefined if there is none. If the source is itself an export
+ * file, the result is never wider than that file's prefix.
+ */
 function coveredPrefix({ file }: Source, prefix: Uint8Array): Uint8Array | undefined {
   if (file === undefined) return prefix;
 

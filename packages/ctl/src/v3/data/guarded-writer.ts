@@ -12,7 +12,7 @@ import { goQuote } from "../../text/index.ts";
 import { isDenied } from "../sources/cluster-source.ts";
 import { isTooLarge } from "../sources/read-keys.ts";
 
-/** An upper bound on the bytes that a transaction adds to a put, excluding the second copy of the key. */
+/** An upper bound on the bytes that wrapping a put in a guarded transaction adds to the request, excluding the second copy of the key. */
 const txnOverheadBytes = 48;
 
 /** The outcome of one change: it was written, or was skipped because another client changed the key or its lease has expired. */
@@ -106,7 +106,7 @@ export class GuardedWriter {
     const { header } = await this.#client.call(services.KV.Put, { key, value, lease }, this.#options);
     const revision = header?.revision ?? 0;
 
-    // If the put overwrote a concurrent write made after the read, restore that write.
+    // If the put overwrote a write that another client made after our read, restore the other client's value.
     const [replaced] = (await this.#client.call(services.KV.Range, { key, revision: revision - 1 }, this.#options)).kvs;
     if (replaced?.modRevision === current?.modRevision) return this.#recordWrite([change], revision);
 

@@ -206,7 +206,10 @@ function conflictError(problem: string): ExitError {
   return new ExitError(exitCodes.error, `${problem}; check the difference with --dry-run, and run the import again`);
 }
 
-/** Returns the change without references to the buffer of its Range response, so that a queued batch does not retain the buffer. */
+/**
+ * Returns the change without references to the buffer of the Range response that it came from, so that a queued batch does not
+ * retain that buffer.
+ */
 function withoutPage(change: KeyChange): KeyChange {
   if (change.current === undefined) return change;
 

@@ -70,7 +70,10 @@ function policyOf({ flags }: Session): ImportPolicy {
   return { prunes, leased };
 }
 
-/** Throws if `--prefix` matches none of the source's keys, or cannot be pruned. Returns a key that the import has to read. */
+/**
+ * Throws if `--prefix` matches none of the source's keys, or if pruning was requested and is not possible for that prefix. Returns
+ * a key that the import has to read.
+ */
 async function checkScope(
   source: Source,
   { prefix, policy }: { prefix: Uint8Array; policy: ImportPolicy },

@@ -64,7 +64,10 @@ function entryJson({ name, keyCount }: LevelEntry): string {
     : `{${bytesMember("prefix", name)},"keys":${keyCount}}`;
 }
 
-/** Yields one level in key order. If `/app` matches only the folder `/app/`, it yields the level of that folder. */
+/**
+ * Yields the keys and folders directly below a prefix, in key order. If the prefix `/app` matches only the folder `/app/`, yields
+ * the entries of that folder instead.
+ */
 export async function* listFolder(source: Source, { prefix, separator }: Level): AsyncGenerator<LevelEntry> {
   const entries = listLevel(source, { prefix, separator });
   const first = (await entries.next()).value;
@@ -84,7 +87,10 @@ async function* listLevel(source: Source, level: Level): AsyncGenerator<LevelEnt
   while (range !== undefined) range = yield* listUntilLargeFolder(source, { ...level, range });
 }
 
-/** Yields entries up to the first large folder, whose keys the source counts. Returns the range that remains after that folder. */
+/**
+ * Yields entries up to and including the first large folder, whose key count is requested from `source`. Returns the range that
+ * remains after that folder.
+ */
 async function* listUntilLargeFolder(
   source: Source,
   { prefix, separator, range }: Level & { readonly range: KeyRange },

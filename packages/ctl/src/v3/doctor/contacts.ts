@@ -42,7 +42,7 @@ export class Contacts {
     this.#session = session;
   }
 
-  /** Resolves with one contact for each endpoint. */
+  /** Resolves with a Contact (the Status response or the error) for each endpoint. Results are cached. */
   of(endpoints: readonly string[]): Promise<Contact[]> {
     const contacts = endpoints.map((endpoint) => {
       const contact = this.#contacts.get(endpoint) ?? this.#contact(endpoint);

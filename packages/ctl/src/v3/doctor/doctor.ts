@@ -17,7 +17,7 @@ import { accessOf } from "./access-of.ts";
 import { diagnosisLines } from "./diagnosis-lines.ts";
 import { examineEndpoints, NoExaminationError } from "./examine-cluster.ts";
 
-/** The exit codes of a Nagios plugin. */
+/** The exit code for each result, as defined for Nagios plugins. */
 const exitCodeOf = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
 
 /** Defines the command `etcdctl doctor`. */
@@ -69,7 +69,8 @@ async function diagnoseCluster(session: Session, skipped: readonly string[]): Pr
 
   try {
     const first = await examineEndpoints(session);
-    // Confirm an apparent split with a second examination, because a leader change during the first also shows two leaders.
+    // Confirm an apparent split brain with a second examination, because a leader change during the first examination also shows two
+    // leaders.
     const results = findSplit(first) === undefined ? first : await examineEndpoints(session);
     return diagnoseEndpoints(results, { skipped, certificateWarningMs, requiresSecurity, access });
   } catch (error) {

@@ -21,7 +21,7 @@ export class NoExaminationError extends Error {
   }
 }
 
-/** An examination, and how far the examining member's clock is ahead of the local one. */
+/** The result of examining a cluster, and how far the examining member's clock is ahead of the local clock. */
 interface Timed {
   readonly examination: doctorpb.Examination;
   readonly ahead: doctorpb.ClockOffset;
@@ -33,7 +33,10 @@ const callersFaults: readonly number[] = [
   grpcCodes.permissionDenied,
 ];
 
-/** Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members run, but none accepts the login. */
+/**
+ * Resolves with one result for each given endpoint. Rejects with `NoExaminationError` if members are running, but none accepts the
+ * login.
+ */
 export async function examineEndpoints(session: Session): Promise<EndpointResult[]> {
   // Create the client first, so that invalid flags fail here and are not reported as an unreachable endpoint.
   await session.client();
@@ -46,7 +49,7 @@ export async function examineEndpoints(session: Session): Promise<EndpointResult
   return Promise.all(given.map((contact) => examiner.resultAt(contact)));
 }
 
-/** Throws if the login is the reason why no endpoint has responded. */
+/** Throws a NoExaminationError if a failed login is the reason why no endpoint has responded. */
 async function checkLogin(session: Session, given: readonly Contact[]): Promise<void> {
   const refusal = given.map((contact) => (isReached(contact) ? undefined : contact.error)).find(isCallersFault);
   if (refusal !== undefined)
@@ -64,7 +67,10 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
   );
 }
 
-/** Returns why a server waits for an operator, if it does. A waiting server does not serve gRPC, so this reads `/readyz`. */
+/**
+ * Returns the reason why a server is waiting for an operator, or undefined if it is not. A waiting server does not serve gRPC, so
+ * this reads `/readyz`.
+ */
 async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
   if (page?.status !== 503) return undefined;
@@ -93,7 +99,10 @@ class Examiner {
     this.#given = given;
   }
 
-  /** Resolves with the cluster as it appears from one endpoint. Never rejects because of a member. */
+  /**
+   * Resolves with the state of the cluster as seen from one endpoint. A member's failure is reported in the result, and never
+   * causes a rejection.
+   */
   async resultAt(contact: Contact): Promise<EndpointResult> {
     const { endpoint } = contact;
     if (!isReached(contact))
@@ -120,7 +129,10 @@ class Examiner {
     }
   }
 
-  /** Calls Doctor.Examine at an endpoint. Resolves with undefined if the call fails, as it does without the service or permission. */
+  /**
+   * Calls Doctor.Examine at an endpoint. Resolves with undefined if the call fails, for example because the member has no Doctor
+   * service or the user lacks permission.
+   */
   async #examineAt(contact: Reached): Promise<Timed | undefined> {
     const { shell } = this.#session;
     const timeoutMs = examinationMsMax + this.#session.timeoutMs;
@@ -133,7 +145,10 @@ class Examiner {
     return { examination, ahead };
   }
 
-  /** The fallback if Doctor.Examine gave no commit probe: tests a commit itself, then uses any Doctor service or else MemberList. */
+  /**
+   * Examines the cluster when Doctor.Examine returned no commit probe. Tests a commit from the client, and gets the members from
+   * any reachable Doctor service, or else from MemberList.
+   */
   async #examineOlder(contact: Reached): Promise<Timed> {
     const commit = await probeCommit(contact);
     const withCommit = ({ examination, ahead }: Timed) => ({ examination: { ...examination, commit }, ahead });
@@ -166,13 +181,15 @@ class Examiner {
     const find = (list: readonly Contact[]) =>
       sameCluster(contact, list).find(({ status }) => status.header?.memberId === member.id);
     const given = find([contact, ...this.#given]);
-    // A member at another given endpoint is examined separately. Here, keep the error that shows its peer port did not respond.
+    // If the member is at another endpoint that the user gave, it is examined separately. Here, keep the error which shows that its
+    // peer port did not respond.
     if (given !== undefined && given !== contact && member.error !== "") return member;
 
     const advertised = given === undefined ? await this.#contacts.of(member.clientUrls) : [];
     const target = given ?? find(advertised);
     if (target === undefined) {
-      // A member that responds on its peer port is up, even if its client URLs are unreachable from here.
+      // If any member has a report, the peer ports were queried, so keep that result: a member that responds on its peer port is up,
+      // even if its client URLs are unreachable from here.
       const isKnown = timed.examination.members.some(({ report }) => report !== undefined);
       return isKnown ? member : { ...member, error: absenceAt(advertised[0]) };
     }
@@ -188,7 +205,10 @@ function sameCluster({ status }: Reached, contacts: readonly Contact[]): Reached
   return contacts.filter(isReached).filter((other) => other.status.header?.clusterId === status.header?.clusterId);
 }
 
-/** Tests a commit by listing the alarms, which goes through Raft. Resolves with undefined if this member or user cannot do that. */
+/**
+ * Tests whether the cluster can commit an entry, by listing the alarms, which goes through Raft. Resolves with undefined if the
+ * member is a learner, or if the user may not make the call.
+ */
 async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | undefined> {
   if (contact.status.isLearner) return undefined;
 
@@ -203,7 +223,8 @@ async function probeCommit(contact: Reached): Promise<doctorpb.CommitProbe | und
 async function listMembers(contact: Reached): Promise<doctorpb.ExaminedMember[]> {
   const list = (linearizable: boolean) => contact.call(services.Cluster.MemberList, { linearizable });
 
-  // A follower may not have applied the latest membership change. Without a quorum, fall back to its local list.
+  // Prefer a linearizable list, because a follower may not have applied the latest membership change. Without a quorum, fall back to
+  // the member's local list.
   const { members } = await list(contact.status.leader !== 0n).catch(() => list(false));
   return members.map((one) => doctorpb.ExaminedMember.create(one)).sort((a, b) => a.name.localeCompare(b.name));
 }

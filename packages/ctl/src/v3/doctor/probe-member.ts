@@ -1,4 +1,4 @@
-/** Assembles the report of a member from what every etcd serves: Status, a linearizable read, `/version` and `/metrics`. */
+/** Builds a member's report from the APIs that every etcd serves: Status, a linearizable read, `/version` and `/metrics`. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
@@ -12,13 +12,16 @@ import type { Reached } from "./contacts.ts";
 export interface ProbeTarget {
   readonly member: doctorpb.ExaminedMember;
   readonly contact: Reached;
-  /** An index that the cluster had committed before the probe. */
+  /** A Raft index that the cluster had committed before the probe. */
   readonly commitIndex: number;
 }
 
 const pollMs = 100;
 
-/** Resolves with the member's report and its clock's offset from the local one. Failed checks are listed as unchecked. */
+/**
+ * Resolves with the member's report and its clock's offset from the local clock. Checks that could not be performed are listed as
+ * unchecked.
+ */
 export async function probeMember(
   session: Session,
   target: ProbeTarget,
@@ -82,7 +85,7 @@ async function catchUp(session: Session, { contact, commitIndex }: ProbeTarget) 
   if (!first.isLearner) {
     const isCurrent = await contact.call(services.KV.Range, { key: bytesOf("health"), countOnly: true }, options).then(
       () => true,
-      // Listing the members is linearizable too, and needs no permission for a key.
+      // If the read is denied, list the members instead, which is also linearizable and needs no permission for a key.
       (error) => isCode(error, grpcCodes.permissionDenied) && listsMembers(contact),
     );
     return { status: await refresh(), isCurrent };
@@ -128,7 +131,7 @@ export async function timedPage(
   return page && { ...page, clock };
 }
 
-/** Returns the lower bound of the bucket that holds the median of all fsyncs since the member started. */
+/** Returns the lower bound of the histogram bucket that holds the median duration of all WAL fsyncs since the member started. */
 function medianFsyncMs(samples: readonly Sample[]): number | undefined {
   const buckets = samples.filter(({ name }) => name === "etcd_disk_wal_fsync_duration_seconds_bucket");
   const total = buckets.at(-1)?.value;

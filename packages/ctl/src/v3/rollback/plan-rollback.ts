@@ -1,18 +1,21 @@
 /** Compares the keys of a prefix at two revisions, and lists the changes that restore the earlier state. */
 import { compareBytes, type KeyChange, type KeyRecord, pairKeys, type SortedRecords } from "@etcd-ts/data";
 
-/** The changes to make, and those that are left out. All are in key order. */
+/** The changes that a rollback makes, and the changes that it skips. Each list is in key order. */
 export interface RollbackPlan {
   readonly changes: KeyChange[];
   /** The changes that are skipped because the key's lease no longer exists. */
   readonly expired: KeyChange[];
-  /** The changes that are skipped because the key is or was attached to a live lease. A client, such as a lock holder, relies on it. */
+  /**
+   * The changes that are skipped because the key is or was attached to a live lease. A client, such as a lock holder, may rely on
+   * such a key.
+   */
   readonly leased: KeyChange[];
   /** A key that differs although it has not changed since the target revision, which proves that the histories differ. */
   contradiction: Uint8Array | undefined;
 }
 
-/** The two states to compare, each in key order, and the treatment of leases. */
+/** The two states to compare, each in key order, and the options that decide how keys with leases are handled. */
 export interface RollbackSides {
   readonly current: SortedRecords;
   readonly target: SortedRecords;
@@ -20,7 +23,7 @@ export interface RollbackSides {
   leaseExists(id: bigint): Promise<boolean>;
   /** Whether a key whose lease no longer exists is restored without a lease. */
   readonly restoresExpired: boolean;
-  /** Whether keys of live leases are changed too. */
+  /** Whether the rollback also changes keys that are attached to live leases. */
   readonly includesLeased: boolean;
 }
 

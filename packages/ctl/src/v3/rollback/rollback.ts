@@ -103,7 +103,7 @@ async function readPlan(session: Session, { prefix, past }: Comparison): Promise
   const compare = (target: Source) => compareWithCluster(session, { prefix, target });
   if (!flags.isSet("from")) return withSource(session, choice, compare);
 
-  // A wrong endpoint or password should fail before the restore of a backup, which can take minutes.
+  // Connect to the cluster first, so that a wrong endpoint or password fails before the backup is restored, which can take minutes.
   const { clusterId } = await openCluster(session, { readableKey: prefix });
   if (flags.isOn("allow-unrelated")) return withSource(session, choice, compare);
 
@@ -198,15 +198,19 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
   throw new ExitError(exitCodes.error, `${conflicts.length} of ${total} keys changed during the rollback; ${advice}`);
 }
 
-/** Returns the changes with those that free space first, so that no step uses more of any quota than the result does. */
+/**
+ * Returns the changes, ordered so that those which do not add data come first. As a result, no intermediate step uses more of any
+ * quota than the final state does.
+ */
 function shrinkingFirst(changes: readonly KeyChange[]): KeyChange[] {
   const grows = (change: KeyChange) => Number(growthOf.bytes(change) > 0);
   return changes.toSorted((left, right) => grows(left) - grows(right));
 }
 
 /**
- * Describes the first quota that would reject one of the changes, in the order of `shrinkingFirst`, and so stop the rollback halfway.
- * A quota counts the keys below its prefix, and the bytes of keys and values.
+ * Returns a description of the first quota that would reject one of the changes and so stop the rollback halfway, or undefined if
+ * none would. It assumes that the changes are applied in the order of `shrinkingFirst`. A quota limits the number of keys below
+ * its prefix, and the size of their keys and values.
  */
 function exceededQuota(changes: readonly KeyChange[], quotas: readonly quotapb.PrefixQuota[]): string | undefined {
   for (const { prefix, maxKeys, maxBytes, usedKeys, usedBytes } of quotas) {

@@ -10,13 +10,16 @@ import type { Source } from "./source.ts";
 
 /** Selects a cluster and the revision to read. */
 export interface ClusterChoice {
-  /** A key that the user may read, whether it exists or not. A Range on it yields the cluster's current revision. */
+  /** A key that the user has permission to read, and that need not exist. A Range request for it returns the cluster's current revision. */
   readonly readableKey: Uint8Array;
   /** The endpoint to connect to. Default: the endpoints of the global flags. */
   readonly endpoint?: string | undefined;
   /** The revision to read. Default: the cluster's current revision. */
   readonly revision?: number | undefined;
-  /** Whether each request reads the latest revision, not a fixed one, which makes counting faster. Ignored if `revision` is set. */
+  /**
+   * Whether each request reads the latest revision instead of a fixed one. Counting keys is faster at the latest revision. Ignored
+   * if `revision` is set.
+   */
   readonly followsLatest?: boolean | undefined;
 }
 

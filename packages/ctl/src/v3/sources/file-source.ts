@@ -1,4 +1,4 @@
-/** A text file of keys as a source: an export, or one of the other import formats. */
+/** Implements `Source` for a text file of keys: an export, or one of the other import formats. */
 import { compareBytes, type KeyFile, type KeyFileFormat, openKeyFile } from "@etcd-ts/data";
 import type { DataFile } from "../../ports/index.ts";
 import { isAfter, type Source } from "./source.ts";

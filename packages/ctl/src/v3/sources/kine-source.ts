@@ -1,6 +1,6 @@
 /**
- * Reads kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and older releases
- * list only whole folders and reject `keysOnly`. It has no versions, and the ID of a lease is its TTL.
+ * Reads keys from kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and older
+ * releases list only whole folders and reject `keysOnly`. Its keys have no version numbers, and the ID of a lease is its TTL.
  * Source: pkg/server of k3s-io/kine 0.13 and 0.17.
  */
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
@@ -13,7 +13,7 @@ import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source, successo
 const pageKeys = 500;
 const slash = 0x2f;
 
-/** Returns the source for a kine server, without its bookkeeping keys. */
+/** Returns a `Source` that reads a kine server. It omits the keys that kine keeps for its own bookkeeping. */
 export function kineSource(readPage: ReadPage, revision: number): Source {
   return {
     revision,
@@ -33,12 +33,15 @@ function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
   const enclosing = prefixRange(folder);
   if (folder.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(rangeEnd, enclosing.rangeEnd) <= 0) return [enclosing];
 
-  // The bounds are valid text, which SQL databases require. Older releases find keys only in the second range.
+  // The bounds are valid UTF-8, which SQL databases require. Older kine releases find keys only in the second of these ranges.
   const between = (from: string, to: string) => ({ key: bytesOf(from), rangeEnd: bytesOf(to) });
   return [between("\u0001", "/"), between("/", "0"), between("0", "\u{10ffff}")];
 }
 
-/** Pages through a range. Kine only approximates the start of a page in SQL, so the result is checked against its count. */
+/**
+ * Yields the keys of a range, reading them page by page. Kine only approximates the start of a page in SQL, so the number of keys
+ * read is checked against the count that kine reported.
+ */
 async function* readListed(readPage: ReadPage, range: KeyRange): AsyncGenerator<KeyValue> {
   let page = await readPage({ ...range, limit: pageKeys });
   const expectedCount = page.count ?? 0;

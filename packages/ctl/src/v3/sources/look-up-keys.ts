@@ -5,7 +5,7 @@ import { groupsOf } from "./record-groups.ts";
 import { prefixRange, type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
-/** Maximum ratio of existing keys to wanted keys at which a range is read in full. Above it, the range is bisected. */
+/** Maximum ratio of existing keys to wanted keys for which a range is read in full. A range with a higher ratio is bisected instead. */
 const readRatioMax = 4;
 
 /** Yields a `KeyChange` for each of the sorted `targets`. Its `current` is the source's record for the same key, if there is one. */
@@ -20,7 +20,10 @@ export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyReco
   }
 }
 
-/** Reads the range from a group's first key to its last. Bisects the group if that range has too many other keys, or is denied. */
+/**
+ * Reads the range from the first to the last key of `group`. If that range has too many other keys, or permission to read it is
+ * denied, splits the group in half and reads each half separately.
+ */
 async function* readAround(source: Source, group: readonly KeyRecord[]): AsyncGenerator<KeyRecord> {
   const { key } = group[0]!;
   if (group.length === 1) return yield* source.read({ key, rangeEnd: new Uint8Array() });

@@ -1,4 +1,4 @@
-/** Opens any kind of source by its name. */
+/** Opens a source of keys (a cluster, a backup or a file) by its name. */
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
 import { type ArchiveReading, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
 import { fileErrorText, terminalText } from "../../text/index.ts";
@@ -11,7 +11,7 @@ import { isSnapshot, openSnapshot } from "./snapshot-source.ts";
 import type { Source } from "./source.ts";
 import { parseSourceName, type SourceName, sourceFlags } from "./source-name.ts";
 
-/** A source's name, and the options that only one kind of source uses. */
+/** A parsed source argument, and the options that apply to only one kind of source. */
 export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableKey" | "followsLatest"> {
   /** If set, the cluster whose history a backup archive must contain. Other kinds of source ignore it. */
   readonly cluster?: ArchiveReading["cluster"];
@@ -19,7 +19,7 @@ export interface SourceChoice extends SourceName, Pick<ClusterChoice, "readableK
 
 type Use<Result> = (source: Source) => Promise<Result>;
 
-/** Returns the source that `--from` and a flag for the revision select: by default the cluster as it is now. */
+/** Returns the source that `--from` and the flag named `revisionFlag` select. The default is the cluster at its current revision. */
 export function sourceOfFlags({ flags }: Session, revisionFlag = "rev"): SourceName {
   const refuse = (message: string) => new ExitError(exitCodes.badArgs, message);
   const stray = sourceFlags.find(({ name }) => flags.isSet(name));

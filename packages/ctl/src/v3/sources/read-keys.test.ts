@@ -12,7 +12,7 @@ import { readKeys } from "./read-keys.ts";
 import { isInRange, type KeyRange, prefixRange, type Source } from "./source.ts";
 
 const everything = prefixRange(new Uint8Array());
-/** A value so large that a page holds only one, so that even a few keys need many pages. */
+/** A value so large that only one fits in a page. Even a few keys then need many pages. */
 const largeValue = new Uint8Array(4 * 1024 * 1024);
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => String(i).padStart(4, "0"));
 const pageOf = (found: KeyValue[], limit = 0) => ({

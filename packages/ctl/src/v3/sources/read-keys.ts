@@ -11,7 +11,10 @@ const pageKeysMax = 4_096;
 const pageBytesTarget = 4 * 1024 * 1024;
 const windowPagesMax = 8;
 
-/** A subrange to which requests are limited. It ends with the last key that shares the first `prefixLength` bytes of a key just read. */
+/**
+ * A subrange of keys to which Range requests are limited. It ends after all keys that have the same first `prefixLength` bytes as
+ * the key that was read last when the window was created.
+ */
 interface Window {
   readonly rangeEnd: Uint8Array;
   readonly prefixLength: number;
@@ -20,8 +23,9 @@ interface Window {
 /**
  * Yields every key of the range in key order. Rejects with the error of a page, such as `compacted`.
  *
- * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic time.
- * So while many keys remain, requests are limited to nested windows: ever longer prefixes of the last key.
+ * For each page, a server counts all keys up to the end of the requested range, which makes plain paging take quadratic time. So
+ * while many keys remain, each request is limited to a narrower range (a `Window`). Windows are nested, and cover increasingly
+ * long prefixes of the last key read.
  */
 export async function* readKeys(
   readPage: ReadPage,
@@ -59,7 +63,10 @@ export async function* readKeys(
   }
 }
 
-/** Returns the window of the shortest prefix of `key` that ends before `outer` does. */
+/**
+ * Returns a window narrower than `outer`, for the shortest prefix of `key` whose range ends before `outer` ends. Returns undefined
+ * if there is no such prefix.
+ */
 function narrowed(outer: Window, key: Uint8Array): Window | undefined {
   for (let prefixLength = outer.prefixLength + 1; prefixLength < key.length; prefixLength++) {
     const rangeEnd = prefixEnd(key.subarray(0, prefixLength));

@@ -10,9 +10,9 @@ import { bytesOf } from "../../text/index.ts";
 import { isInRange, type KeyRange, type Source } from "./source.ts";
 
 const checksumBytes = 32;
-/** A block size that divides the size of every database. A file whose size has a remainder should end in a checksum. */
+/** The size of every database file is a multiple of this many bytes. A file of any other size is expected to end with a checksum. */
 const blockBytes = 512;
-/** The size of a revision key in the backend. A tombstone has one more byte. */
+/** The size in bytes of a revision key in the backend. The key of a tombstone has one more byte. */
 const revisionBytes = 17;
 /** bbolt's magic number, which follows the header of the first page. */
 const boltMagic = { position: 16, bytes: Uint8Array.of(0xed, 0xda, 0x0c, 0xed) };
@@ -29,7 +29,7 @@ export async function isSnapshot(file: DataFile): Promise<boolean> {
   return compareBytes(found, boltMagic.bytes) === 0;
 }
 
-/** Verifies a snapshot, and opens it at a revision, by default its last. */
+/** Verifies a snapshot file, and opens it at the given revision, or by default at its latest revision. */
 export async function openSnapshot(
   file: InputFile,
   options: { readonly revision: number | undefined; warn(message: string): void },

@@ -12,7 +12,7 @@ export const sourceHelp = `A source is one of:
   @REVISION, @now                        this cluster
   http://HOST:PORT, https://HOST:PORT    another cluster, with the same credentials; @REVISION may follow`;
 
-/** The flags that are needed to open some sources. */
+/** The flags that some kinds of source need: the key and timeline of a backup, and the format of a text file. */
 export const sourceFlags: readonly Flag[] = [
   textFlag("backup-key-file", "Path to the key of an encrypted backup"),
   textFlag("timeline", "Timeline to read, if a backup holds several"),
@@ -30,13 +30,13 @@ export const fromFlags: readonly Flag[] = [
 /** A parsed source argument: the kind of source, its location, and an optional revision or time. */
 export interface SourceName {
   readonly kind: "cluster" | "backup" | "file";
-  /** A path or URL; empty for the cluster of the global flags. */
+  /** A path or URL. It is empty if the source is the cluster that the global flags specify. */
   readonly location: string;
   readonly revision?: number;
   readonly timeMs?: number;
 }
 
-/** Parses the name of a source. A path is taken literally, so it may contain `@`. Ends the program if the name is invalid. */
+/** Parses the name of a source. A path is taken literally, so it may contain `@`. Throws an ExitError if the name is invalid. */
 export function parseSourceName(text: string): SourceName {
   const refuse = (advice: string) => new ExitError(exitCodes.badArgs, `invalid source ${goQuote(text)}: ${advice}`);
   if (text === "") throw refuse("name a file, a URL or @REVISION");

@@ -1,4 +1,4 @@
-/** A source is a fixed set of keys: a cluster at a revision, a snapshot, a point of a backup, or a file of keys. */
+/** Defines Source, a fixed set of keys: a cluster at a revision, a snapshot, a backup at a point in time, or a file of keys. */
 import { compareBytes, type KeyFile, type KeyRecord } from "@etcd-ts/data";
 import { prefixEnd } from "../../text/index.ts";
 
