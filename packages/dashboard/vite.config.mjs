@@ -13,7 +13,7 @@ export default defineConfig({
     assetsInlineLimit: 0,
     modulePreload: { polyfill: false },
     reportCompressedSize: false,
-    // Timing warnings on a busy machine would only be noise for a user who starts a server.
+    // Turn off the plugin timing warnings. On a busy machine they would only be noise for a user who starts a server.
     rolldownOptions: { checks: { pluginTimings: false } },
   },
 });

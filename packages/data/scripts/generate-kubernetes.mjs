@@ -25,7 +25,7 @@ const specialTypes = {
 const retiredFields = { [`${meta}.ObjectMeta`]: ["15 clusterName string omitZero"] };
 
 const root = new protobuf.Root();
-/** The Go source of each protobuf package. */
+/** Map from a protobuf package to its Go source. */
 const goSources = new Map();
 /** Map from the text of a table row to its index. Messages with the same fields share a row. */
 const rows = new Map();
@@ -57,7 +57,7 @@ function typeOf(field) {
   return scalarTypes[field.type];
 }
 
-/** Returns the name of a field in Go, from an error message of its generated decoder. */
+/** Returns the name of a field in Go. It is extracted from an error message in the message's generated `Unmarshal` function. */
 function goNameOf({ id, parent: message }) {
   const source = goSources.get(message.parent.fullName);
   const decoder = source.slice(source.indexOf(`func (m *${message.name}) Unmarshal(`));

@@ -37,7 +37,7 @@ test("entries() applies a limit, and delete() and count() reject limits and filt
   assert.equal((await client.delete(all, { limit: 0 } as never)).deletedCount, 2);
 });
 
-test("an unknown option causes one warning even if it is repeated, and no warning if its value is undefined", async () => {
+test("a client option that is unknown causes one warning even if it is passed repeatedly, and no warning if its value is undefined", async () => {
   await using server = await EtcdServer.start();
   const calls: ((client: EtcdClient, options: object) => unknown)[] = [
     (client, options) => client.put("a", "1", options),

@@ -27,7 +27,7 @@ test("a failure to release a lock or lease causes a warning, and does not mask t
   assert.match(warnings.join(), /failed to revoke a lease/);
 });
 
-test("a guard or an entry used as a condition refers to the same key, whatever the transaction's namespace", async () => {
+test("a lock guard, election guard or entry that is used as a transaction condition refers to the same key in every namespace", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const locks = client.namespace("locks/");
@@ -59,7 +59,7 @@ test("lock(), tryLock() and campaign() fail with an error that names the key, if
   assert.equal(await client.count({ prefix: "" }), 1);
 });
 
-test("a key that the holder writes under the lock's prefix fails a waiter only if it still exists after the release", async () => {
+test("if a lock's holder writes a key under the lock's prefix, a waiter fails only if that key still exists after the release", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
 

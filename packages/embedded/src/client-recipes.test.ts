@@ -91,7 +91,7 @@ test("a mirror that falls behind a compaction reloads, and reports only the diff
   await using server = await EtcdServer.start();
   const client = server.client();
   for (const key of ["changed", "deleted", "same"]) await client.put(key, "1");
-  // The validator holds up the first load, so that its revision is compacted before the watch starts.
+  // The validator delays the first load, so that the revision of that load is compacted before the watch starts.
   let compacting: Promise<void> | undefined;
   const compact = async (): Promise<void> => {
     await client.do(op.put("changed", "2"), op.delete("deleted"), op.put("new", "1")).commit();
@@ -176,7 +176,7 @@ test("a registration is restored with its latest value after an expiry, a revoca
   assert.deepEqual((await other.call(services.Lease.LeaseLeases, {})).leases, []);
 });
 
-test("a mirror with keepsLastValid keeps an entry through invalid values, but not through a deletion", async () => {
+test("a mirror with keepsLastValid keeps a key's last valid value when invalid values are written, but drops it when the key is deleted", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const errors: Error[] = [];

@@ -7,7 +7,7 @@ import { EtcdServer } from "./index.ts";
 
 type Job = { id: string; timeout: number; tries: number };
 
-/** Drops unknown fields, turns seconds into milliseconds and adds a default. */
+/** A schema function for a job: it drops unknown fields, converts `timeout` from seconds to milliseconds, and defaults `tries` to 0. */
 const readJob = ({ id, timeout, tries = 0 }: Job): Job => ({ id, timeout: timeout * 1000, tries });
 const readJobs = (jobs: Job[]): Job[] => jobs.map(readJob);
 const a = { id: "a", timeout: 30, owner: "ann" };
@@ -36,7 +36,7 @@ async function fixture() {
   return { client, warnings, updater, [Symbol.asyncDispose]: () => server.stop() };
 }
 
-test("an update leaves transformed, unknown and defaulted fields as they are stored", async () => {
+test("update() keeps the stored form of fields that the schema transforms, drops as unknown, or fills with a default", async () => {
   await using parts = await fixture();
   const update = parts.updater(a, readJob);
 
@@ -48,14 +48,14 @@ test("an update leaves transformed, unknown and defaulted fields as they are sto
   assert.deepEqual(parts.warnings, []);
 });
 
-test("an update stores a changed number as the callback returned it, and warns if the schema converts that field", async () => {
+test("update() stores a changed number as the callback returned it, and warns if the schema converts that field", async () => {
   await using parts = await fixture();
 
   assert.deepEqual(await parts.updater(a, readJob)((job) => ({ ...job, timeout: 60 })), { ...a, timeout: 60 });
   assert.match(parts.warnings.join(), /changed timeout, which the schema converts/);
 });
 
-test("elements keep their stored form when their array is filtered, sorted, edited in place and extended", async () => {
+test("update() preserves the stored form of array elements when the callback filters, reorders, edits or extends the array", async () => {
   await using parts = await fixture();
   const stored = [a, b, { ...a, owner: "twin" }, { ...b, id: "c", tries: 2 }];
   const update = parts.updater(stored, readJobs);
@@ -73,7 +73,7 @@ test("elements keep their stored form when their array is filtered, sorted, edit
   );
 });
 
-test("copied elements and moved objects keep their stored form", async () => {
+test("update() preserves the stored form of array elements that the callback copies or moves to another array", async () => {
   await using parts = await fixture();
   const update = parts.updater([a, b], readJobs);
   const retry = (jobs: object[]) => jobs.map((job) => ({ ...job, tries: 1 }));
@@ -88,7 +88,7 @@ test("copied elements and moved objects keep their stored form", async () => {
   assert.deepEqual(await updateQueues(({ open }) => ({ open: [open[1]], done: [open[0]] })), { open: [b], done: [a] });
 });
 
-test("an update is rejected if a copied element cannot be matched to a stored one", async () => {
+test("update() rejects if the callback returns a modified copy of an array element that cannot be matched to a stored element", async () => {
   await using parts = await fixture();
   const update = parts.updater([a, b], readJobs);
 
@@ -99,7 +99,7 @@ test("an update is rejected if a copied element cannot be matched to a stored on
   assert.deepEqual((await parts.client.get("k"))?.json(), [a, b]);
 });
 
-test("if the schema sorts an array, an update either changes the intended element or is rejected", async () => {
+test("if the schema sorts an array, update() either changes the intended element or rejects", async () => {
   await using parts = await fixture();
   const updateNames = parts.updater(["b", "a"], (names: string[]) => names.toSorted());
   assert.deepEqual(await updateNames((names) => names.slice(1)), ["b"]);
@@ -128,7 +128,7 @@ test("if the schema renames a field, an update can change it by its stored name,
   );
 });
 
-test("fields that a schema turns into dates, sets and bigints stay as they are stored", async () => {
+test("update() keeps the stored form of fields that the schema converts to dates, sets and bigints", async () => {
   await using parts = await fixture();
   const stored = { at: "2020-01-01", tags: ["x"], id: "7" };
   const read = ({ at, tags, id }: typeof stored) => ({ at: new Date(at), tags: new Set(tags), id: BigInt(id) });
@@ -145,7 +145,7 @@ test("fields that a schema turns into dates, sets and bigints stay as they are s
   );
 });
 
-test("an update stores a schema default that differs on each read, such as a generated ID", async () => {
+test("update() stores a schema default that differs on each read, such as a generated ID", async () => {
   await using parts = await fixture();
   let count = 0;
   const update = parts.updater({}, ({ id = ++count }: { id?: number }) => ({ id }));
@@ -169,7 +169,7 @@ test("without a schema, an update stores the callback's result, and preserves th
   );
 });
 
-test("an update attaches the lease that it is given", async () => {
+test("update() attaches the key to the lease in its lease option", async () => {
   await using parts = await fixture();
   const { client } = parts;
 

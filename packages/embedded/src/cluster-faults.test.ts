@@ -59,7 +59,7 @@ test("members that were all stopped restart one by one with their data, in memor
   }
 });
 
-test("an isolated member that is restarted runs only once it is reconnected, and restart() rejects after the cluster has stopped", async () => {
+test("a member that is restarted while isolated runs only after reconnect(), and restart() rejects once the cluster has stopped", async () => {
   await using cluster = await EtcdServer.startCluster(3);
   const member = cluster.members[0]!;
 

@@ -56,7 +56,7 @@ test("advancing the clock by an hour expires a one-hour lease, in this server on
   assert.equal(await valueAt(clone.client(), "a"), "1");
 });
 
-test("data in a directory survives a restart, and cannot be cloned", async () => {
+test("the data of a server with a dataDir survives a restart, and clone() rejects for such a server", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "etcd-embedded-"));
   try {
     await using first = await EtcdServer.start({ dataDir });
@@ -70,7 +70,7 @@ test("data in a directory survives a restart, and cannot be cloned", async () =>
   }
 });
 
-test("three members return the same data, and can be cloned together", async () => {
+test("all three members of an embedded cluster return the same data, and clone() copies the cluster with its data", async () => {
   await using cluster = await EtcdServer.startCluster(3, { listen: true });
   assert.equal(cluster.urls.length, 3);
   const clients = cluster.urls.map((endpoints) => new EtcdClient({ endpoints }));
@@ -90,7 +90,7 @@ test("etcd flags take effect, and invalid flags, cluster sizes and listen ports 
   await assert.rejects(EtcdServer.startCluster(3, { listen: 2379 }), /cannot share the port of 2379/);
 });
 
-test("a port in use fails the start, and nothing is left running", async () => {
+test("EtcdServer.start() rejects if the port is in use, and leaves nothing running", async () => {
   await nextRound();
   const before = process.getActiveResourcesInfo();
   const first = await EtcdServer.start({ listen: true });

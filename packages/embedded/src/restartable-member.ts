@@ -10,7 +10,10 @@ export class RestartableMember {
   readonly #start: Start;
   #latest: EmbeddedMember | undefined;
   #isUp = false;
-  /** Copies the in-memory data of the last run. Even if its start failed, the member may have voted and acknowledged entries. */
+  /**
+   * A function that copies the in-memory data of the member's last run. Even a run that failed to start counts, because it may
+   * have voted and acknowledged entries.
+   */
   #copyData: EmbeddedMember["copyData"] | undefined;
   /** Cancels the start in progress, if any. */
   #starting: AbortController | undefined;
@@ -42,7 +45,10 @@ export class RestartableMember {
     return this.#copyData?.();
   }
 
-  /** Starts a member for which `stop` has been called, or a new one. Resolves when it serves clients, or the start is cancelled. */
+  /**
+   * Starts the member, either for the first time or after `stop` was called. Resolves when the member serves clients, or when the
+   * start is cancelled.
+   */
   start(): Promise<void> {
     const starting = new AbortController();
     const { signal } = starting;

@@ -49,7 +49,7 @@ describe("100 tests of a job board at the same time", { concurrency: 100 }, () =
   after(() => prepared.stop());
 
   for (let worker = 0; worker < 100; worker++) {
-    test(`worker ${worker} owns the job exclusively until its lease expires`, async () => {
+    test(`in the cloned server of worker ${worker}, a job has a single owner until the owner's lease expires`, async () => {
       await using server = await prepared.clone();
       const board = new JobBoard(server.client());
       assert.equal(await board.jobCount(), jobCount);

@@ -113,7 +113,10 @@ function opening({ name, fields }) {
   return fields.some((field) => field.isAdded) ? `const result: ${name} =` : "return";
 }
 
-/** Returns the code after a message's object literal. It sets each added field that has a value, and returns the result. */
+/**
+ * Returns the code that follows a message's object literal. That code sets each `isAdded` field that has a value, and returns the
+ * message.
+ */
 function closing({ fields }, sourceOf) {
   const added = fields.filter((field) => field.isAdded);
   if (added.length === 0) return "";

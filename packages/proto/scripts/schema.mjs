@@ -85,7 +85,10 @@ function messageOf(pkg, node, protoName) {
   };
 }
 
-/** A map is encoded as a repeated message with the fields `key` and `value`. Returns that message, creating it on first use. */
+/**
+ * Returns the entry message of a map field, and creates it on first use. Protobuf encodes a map as a repeated message with the
+ * fields `key` and `value`.
+ */
 function mapEntryOf(field) {
   const name = `${goNameOf(field.name)}Entry`;
   if (field.parent.get(name) === null) {

@@ -45,12 +45,12 @@ function recordsOfType(type: number): Uint8Array[] {
   return records.map((bytes) => assertSameAgain(walpb.Record, bytes)).flatMap((r) => (r.type === type ? [r.data] : []));
 }
 
-test("WAL records of every type encode as Go wrote them", () => {
+test("WAL records of every type that Go etcd wrote re-encode to the same bytes", () => {
   const seen = new Set(records.map((bytes) => assertSameAgain(walpb.Record, bytes).type));
   assert.deepEqual([...seen].sort(), [1, 2, 3, 4, 5]);
 });
 
-test("WAL metadata, hard states and snapshot records encode as Go wrote them", () => {
+test("WAL metadata, hard states and snapshot records written by Go etcd re-encode to the same bytes", () => {
   for (const data of recordsOfType(recordTypes.metadata)) assert.ok(assertSameAgain(Metadata, data).clusterId > 0n);
   const states = recordsOfType(recordTypes.state).map((data) => assertSameAgain(raftpb.HardState, data));
   assert.ok(states.at(-1)!.commit > 30);
@@ -96,7 +96,7 @@ function isV2(data: Uint8Array): boolean {
   }
 }
 
-test("a snapshot file encodes as Go wrote it", () => {
+test("a snapshot file that Go etcd wrote re-encodes to the same bytes", () => {
   const outer = assertSameAgain(snappb.Snapshot, readFileSync(new URL("etcd-3.4.23.snap", testdata)));
   const { metadata } = assertSameAgain(raftpb.Snapshot, outer.data);
   assert.deepEqual({ index: metadata.index, term: metadata.term }, { index: 31, term: 2 });

@@ -9,9 +9,12 @@ import { services } from "./generated/index.ts";
  */
 export type RequestKind = "write" | "read" | "watch" | "keepAlive" | "login" | "health" | "status" | "admin";
 
-/** States how one method is authorized, classified and retried. */
+/** The rules for how one gRPC method is authorized, classified and retried. */
 export interface MethodRules {
-  /** `open`: no authentication. `user`: any user. `root`: the role root. `handler`: authorized per request, where it is read or applied. */
+  /**
+   * The permission that the method requires. `open`: no authentication. `user`: any authenticated user. `root`: the root role.
+   * `handler`: each request is authorized separately, when it is read or applied.
+   */
   readonly permission: "open" | "user" | "root" | "handler";
   /** The class of the method for admission and the audit log. */
   readonly kind: RequestKind;
@@ -19,7 +22,7 @@ export interface MethodRules {
   readonly isReadOnly: boolean;
   /** The retry policy after a member fails: `repeat` the call at another member, `resume` the stream there, or `never` retry. */
   readonly retry: "never" | "repeat" | "resume";
-  /** Set if every call releases a resource, so that rate limits exempt it. */
+  /** Set if every call of the method releases a resource. Such methods are exempt from rate limits. */
   readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
   readonly isAfter34?: true;

@@ -5,7 +5,7 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
   if (length === 0) return Uint8Array.of(0);
-  // Not `slice`, which does not copy a Buffer.
+  // Copy with the constructor, because `slice` on a Buffer returns a view instead of a copy.
   const end = new Uint8Array(prefix.subarray(0, length));
   end[length - 1]!++;
   return end;

@@ -49,7 +49,7 @@ for (const type of messageTypes) {
     );
   });
 
-  test(`${type.typeName} either rejects or decodes corrupt bytes, without other failures`, () => {
+  test(`decoding a corrupted ${type.typeName} either succeeds or throws DecodeError, and never fails in another way`, () => {
     fc.assert(
       fc.property(arbitraryMessage(type), fc.nat(), fc.nat(255), fc.nat(), (message, at, byte, cut) => {
         const bytes = type.encode(message);
@@ -61,7 +61,7 @@ for (const type of messageTypes) {
     );
   });
 
-  test(`${type.typeName} either rejects or decodes random bytes, without other failures`, () => {
+  test(`decoding random bytes as ${type.typeName} either succeeds or throws DecodeError, and never fails in another way`, () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 64 }), (bytes) => decodeOrRefuse(type, bytes)),
       { numRuns },

@@ -6,7 +6,7 @@ import { type EtcdError, type Interval, Subscription, type WatchHub } from "@etc
 import { type Event, FilterType, WatchCreateRequest as WatchCreate, type WatchCreateRequest } from "@etcd-ts/proto";
 import { bytesName } from "./bytes-name.ts";
 
-/** A client's watch, as a broadcast sees it. */
+/** A client's watch, in the form in which a `Broadcast` delivers events to it. */
 export interface Listener {
   readonly request: WatchCreateRequest;
   /** The first revision that has not been sent to this watch. */
@@ -88,7 +88,7 @@ function withoutPrevious(event: Event): Event {
   return { ...event, prevKv: undefined };
 }
 
-/** The watches of clients with the same upstream identity, shared by range. */
+/** The broadcasts of one upstream identity. Client watches of the same range share a broadcast. */
 export class Broadcasts {
   readonly #hub: WatchHub;
   readonly #counts: SharingCounts;
@@ -101,7 +101,7 @@ export class Broadcasts {
     this.#counts = counts;
   }
 
-  /** Subscribes a client's watch to all events from its `nextRevision` on, using the common broadcast if possible. */
+  /** Subscribes a client's watch to all events from its `nextRevision` on. If possible, it shares the broadcast of identical watches. */
   add(listener: Listener): void {
     const name = nameOf(listener.request);
     const common = this.#common.get(name);
@@ -136,7 +136,7 @@ export class Broadcasts {
     broadcast.listeners.add(listener);
   }
 
-  /** Moves the watches of `broadcast` to the common broadcast of the range, if `broadcast` has caught up with it. */
+  /** Moves the watches of `broadcast` to the range's common (shared) broadcast, if `broadcast` has caught up with the common one. */
   #join(name: string, broadcast: Broadcast): void {
     const common = this.#common.get(name);
     if (common === undefined || common === broadcast || broadcast.listeners.size === 0) return;

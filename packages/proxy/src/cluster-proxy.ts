@@ -9,7 +9,7 @@ import { type ForwardParts, forwardUnary, serveUnary } from "./forward.ts";
 const { Cluster } = services;
 const retryMs = 1_000;
 
-/** How a proxy registers itself for discovery. */
+/** The settings with which a proxy registers itself in the cluster, so that clients can discover it. */
 export interface Registration {
   /** The proxy's address that MemberList advertises to clients. If empty, MemberList returns the cluster's members instead. */
   readonly advertisedUrl: string;

@@ -30,7 +30,7 @@ export interface ProxyParts {
   readonly ordersReads?: boolean;
 }
 
-/** A proxy with its services registered, and its statistics. */
+/** A running gRPC proxy: its range cache, and its counts of coalesced watchers and events. */
 export interface GrpcProxy {
   readonly cache: RangeCache;
   readonly counts: SharingCounts;

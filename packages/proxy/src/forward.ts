@@ -1,6 +1,6 @@
 /**
- * Forwards calls with the caller's token and deadline, unchanged or through a translation of their messages. The caller gets the
- * member's response or error.
+ * Forwards calls to a member with the caller's token and deadline. The messages are either passed on unchanged or translated. The
+ * caller gets the member's response or error.
  */
 import { EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
@@ -37,7 +37,10 @@ function rawMethod({
   return { path, kind, request: asTheyAre, response: asTheyAre, gatewayPaths: [] };
 }
 
-/** Returns options that cancel the upstream call when the client's call ends. */
+/**
+ * Returns the options of the upstream call: the client's deadline and leader requirement, and a signal that aborts if the client
+ * cancels.
+ */
 export function optionsOf(
   call: ServerCall,
   clock: WireClock,
@@ -65,7 +68,7 @@ export interface ForwardParts {
   readonly clock: WireClock;
 }
 
-/** Responds to the calls of a unary method with what `run` resolves to, or with its error. */
+/** Registers a handler for a unary method. Each call gets the response that `run` resolves to, or the error that it rejects with. */
 export function serveUnary<Request, Response>(
   server: GrpcServer,
   method: MethodInfo<Request, Response>,
@@ -100,7 +103,7 @@ export function forwardStream(parts: ForwardParts, method: Pick<MethodInfo<never
   translateStream(parts, { method: rawMethod(method) });
 }
 
-/** Forwards the calls of a unary method through a translation. */
+/** Registers a handler that forwards the calls of a unary method, and rewrites their messages with `outward` and `inward`. */
 export function translateUnary<Request, Response>(
   { server, identities, clock }: ForwardParts,
   { method, outward = same, inward = same }: Translation<Request, Response>,
@@ -111,7 +114,7 @@ export function translateUnary<Request, Response>(
   });
 }
 
-/** Forwards the calls of a server-streaming method through a translation. */
+/** Registers a handler that forwards the calls of a server-streaming method, and rewrites their messages with `outward` and `inward`. */
 export function translateStream<Request, Response>(
   { server, identities, clock }: ForwardParts,
   { method, outward = same, inward = same }: Translation<Request, Response>,

@@ -39,7 +39,7 @@ export interface KvProxyParts extends ForwardParts {
   readonly order: ReadOrder | undefined;
 }
 
-/** Serves the methods of the KV service that name keys. */
+/** Serves the methods of the KV service whose requests contain keys. */
 export class KvProxy {
   readonly #parts: KvProxyParts;
 
@@ -64,7 +64,10 @@ export class KvProxy {
     }
   }
 
-  /** Serves a write and clears the cache, so that the next read does not validate an entry that is known to be stale. */
+  /**
+   * Registers the handler of a write method. A response with a new revision clears the cache, so that the next read does not
+   * validate an entry that is known to be stale.
+   */
   #serveWrite<Request, Response extends { readonly header: ResponseHeader | undefined }>(
     method: MethodInfo<Request, Response>,
     { outward, inward }: Required<Omit<Translation<Request, Response>, "method">>,
@@ -111,8 +114,8 @@ export class KvProxy {
   }
 
   /**
-   * Moves the range request of a Txn or RangeStream into the namespace. If `order` is set, also makes the request linearizable,
-   * because it cannot be retried after a stale response.
+   * Adds the namespace prefix to the range request of a Txn or RangeStream. If `order` is set, also makes the request
+   * linearizable, because such a request cannot be retried after a stale response.
    */
   #unrepeatableRange(request: RangeRequest): RangeRequest {
     const { namespace, order } = this.#parts;

@@ -79,12 +79,15 @@ type Listener = (result: LeaseKeepAliveResponse | EtcdError) => void;
 
 type Stream = MessageStream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>;
 
-/** The keep-alive stream of one token, open while that token has clients. A member responds in the order of the requests. */
+/**
+ * The LeaseKeepAlive stream to the cluster for one token, which is open while that token has clients. A member responds in the
+ * order of the requests.
+ */
 class Renewer {
   readonly #client: EtcdClient;
   readonly #clock: WireClock;
   readonly #listeners = new Set<Listener>();
-  /** Requests without a response, the oldest first. */
+  /** The keepalive requests that still await a response, oldest first. */
   readonly #pending = new Set<{ readonly id: bigint; readonly listener: Listener }>();
   #stream: Stream | undefined;
   #timer: { cancel(): void } | undefined;

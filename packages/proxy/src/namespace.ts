@@ -31,7 +31,7 @@ export class Namespace {
     return this.#keys.keyOf(name);
   }
 
-  /** Moves the range of a request into the namespace; a range without an end stops at the end of the namespace. */
+  /** Adds the namespace prefix to the range of a request. A range without an upper bound ends at the end of the namespace. */
   rangeOf<Request extends Interval>(request: Request): Request {
     if (this.isRoot) return request;
     const { key, rangeEnd } = request;

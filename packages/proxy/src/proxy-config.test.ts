@@ -11,7 +11,7 @@ test("parseProxyFlags() parses list, string and boolean flags as etcd's grpc-pro
   assert.ok("help" in parseProxyFlags([]));
 });
 
-test("flags may precede the command", () => {
+test("the proxy's flags may precede the start command", () => {
   assert.deepEqual(parseProxyFlags(["--endpoints", "a:1", "start"]), parseProxyFlags(["start", "--endpoints=a:1"]));
 });
 
@@ -33,7 +33,7 @@ for (const [words, error] of [
   [["start", "--max-recv-bytes=1MB"], /^invalid argument "1MB" for "--max-recv-bytes" flag/],
   [["start", "--max-concurrent-streams=-1"], /^invalid argument "-1" for "--max-concurrent-streams" flag/],
 ] as const) {
-  test(`\`${words.join(" ")}\` is refused with the reason`, () => {
+  test(`parseProxyFlags() rejects "${words.join(" ")}" with an error that explains why`, () => {
     const parsed = parseProxyFlags(words);
     assert.ok("error" in parsed);
     assert.match(parsed.error, error);

@@ -144,7 +144,7 @@ function tlsProblemOf(flags: ProxyFlags): string | undefined {
   const years = flags["self-signed-cert-validity"];
   if (flags["auto-tls"] && years === 0) return "selfSignedCertValidity is invalid,it should be greater than 0";
 
-  // A CA file implies client certificate authentication, which is impossible without TLS.
+  // A CA file implies client certificate authentication, which needs TLS, and thus a certificate and a key.
   const isWanted = cert !== "" || key !== "" || flags["trusted-ca-file"] !== "";
   if (isWanted && (cert === "" || key === ""))
     return `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`;

@@ -1,11 +1,14 @@
-/** The Quota service of the proxy. Prefixes are moved into the namespace; rate limits and client statistics belong to the whole cluster. */
+/**
+ * The Quota service of the proxy. Quota prefixes get the namespace prefix, but rate limits and client statistics apply to the
+ * whole cluster.
+ */
 import { type quotapb, services } from "@etcd-ts/proto";
 import { type ForwardParts, translateUnary } from "./forward.ts";
 import type { Namespace } from "./namespace.ts";
 
 const { Quota } = services;
 
-/** Serves the methods of the Quota service that name prefixes. */
+/** Serves the methods of the Quota service whose messages contain key prefixes. */
 export function serveQuotas(parts: ForwardParts & { readonly namespace: Namespace }): void {
   const { namespace } = parts;
   const outward = <Message extends { readonly prefix: Uint8Array }>(message: Message): Message => ({

@@ -1,13 +1,14 @@
 /**
- * Cached responses to range requests, all from one revision of the store. The proxy cannot see writes that bypass it, expired leases,
- * expired tokens or revoked permissions, so an entry is served only after a member has authorized the caller and reported that revision.
+ * Cached responses to range requests, all from one revision of the store. The proxy cannot see writes that bypass it, expired
+ * leases, expired tokens or revoked permissions. An entry is therefore served only after a member has authorized the caller and
+ * reported that the store is still at that revision.
  */
 import type { ResponseHeader } from "@etcd-ts/proto";
 import { bytesName } from "./bytes-name.ts";
 
 const entryCountMax = 2_048;
 const totalBytesMax = 64 * 1024 * 1024;
-/** Maximum size of a request whose response is cached. Larger requests are rare, and slow as keys of a `Map`. */
+/** Maximum size in bytes of a request whose response is cached. Larger requests are rare, and would be slow to use as `Map` keys. */
 const requestBytesMax = 4_096;
 
 /** An LRU cache from encoded range requests to their encoded responses. */
@@ -25,8 +26,8 @@ export class RangeCache {
   }
 
   /**
-   * Returns the cached response to a request if it is still current. `validate` reads the range's header from a member as the caller,
-   * and if `validate` rejects, so does this method.
+   * Returns the cached response to a request if it is still current. To check that, it calls `validate`, which reads the range's
+   * response header from a member with the caller's credentials. If `validate` rejects, so does this method.
    */
   async get(request: Uint8Array, validate: () => Promise<ResponseHeader | undefined>): Promise<Uint8Array | undefined> {
     const name = request.length > requestBytesMax ? undefined : bytesName(request);

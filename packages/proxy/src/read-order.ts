@@ -5,7 +5,10 @@ type Revisioned = { readonly revision: number } | undefined;
 
 /** Tracks the newest revision that the proxy has returned. */
 export class ReadOrder {
-  /** The newest revision returned. Undefined until the first linearizable response: an earlier process may have returned any revision. */
+  /**
+   * The highest revision that the proxy has returned. It is undefined until the first linearizable response, because an earlier
+   * run of the proxy may have returned any revision.
+   */
   #newest: number | undefined;
 
   /** Records the revision of a response that the proxy returns. For a serializable read, call it only if `allows` returned true. */

@@ -46,7 +46,7 @@ export class WatchProxy {
   }
 }
 
-/** The watches of one stream of a client. */
+/** One watch stream of a client, with the watches that were created on it. */
 class ProxiedStream {
   readonly #call: StreamCall;
   readonly #parts: { readonly speaker: Identity; readonly broadcasts: Broadcasts; readonly namespace: Namespace };
@@ -54,7 +54,10 @@ class ProxiedStream {
   readonly #needsLeader: boolean;
   #nextId = 0;
   #isClosed = false;
-  /** The queue of pending create requests. They run one at a time, because clients match responses to their watches by order. */
+  /**
+   * The tail of the queue of pending create requests. They run one at a time, because clients match the responses to their watches
+   * by order.
+   */
   #creating: Promise<void> = Promise.resolve();
 
   constructor(call: StreamCall, parts: { speaker: Identity; broadcasts: Broadcasts; namespace: Namespace }) {
@@ -141,8 +144,8 @@ class ProxiedStream {
   }
 
   /**
-   * Ends the stream as unavailable. Clients treat a cancelled watch as final, but resume after this error, and log in
-   * again as they do, which the proxy cannot do for them.
+   * Ends the stream with the status Unavailable. Clients treat a cancelled watch as final, but they resume their watches after
+   * this error. They also log in again when they resume, which the proxy cannot do for them.
    */
   #requestReconnect(reason: string): void {
     if (this.#isClosed) return;

@@ -11,7 +11,7 @@ export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption
 
 /** The source of randomness, which makes election timeouts differ between nodes. */
 export interface Random {
-  /** An integer in `[0, bound)`. */
+  /** Returns a random integer in `[0, bound)`. */
   below(bound: number): number;
 }
 
@@ -36,9 +36,12 @@ export interface RaftConfig {
   heartbeatTick: number;
   storage: Storage;
   random: Random;
-  /** The last applied index, when restarting with an application that remembers it. */
+  /** The last index that the application has applied. Set it on a restart if the application persists its state. */
   applied?: number | undefined;
-  /** Emits storage work as messages that are acknowledged independently of Readys, instead of by `advance`. */
+  /**
+   * If true, storage work is emitted as messages. Each is acknowledged by a response message, independently of Readys, and
+   * `advance` is not used.
+   */
   asyncStorageWrites?: boolean | undefined;
   /** Maximum size in bytes of the entries in one append message; 0 means one entry per message. */
   maxSizePerMsg?: number | undefined;
@@ -52,21 +55,31 @@ export interface RaftConfig {
   maxInflightBytes?: number | undefined;
   /** If true, a leader steps down after an election timeout without a quorum, and nodes with an active leader ignore vote requests. */
   checkQuorum?: boolean | undefined;
-  /** Hold a pre-vote before raising the term, so that a node that was cut off does not disturb the others (thesis, 9.6). */
+  /**
+   * If true, a node holds a pre-vote before it raises its term, so that a node that was cut off does not disturb the others
+   * (thesis, 9.6).
+   */
   preVote?: boolean | undefined;
-  /** Sets the `index` of a granted vote to the index after the last entry, which reveals a voter that has lost its log. */
+  /**
+   * If true, a response that grants a vote has `index` set to the voter's last log index plus one. This reveals a voter that has
+   * lost its log.
+   */
   reportsLogWithVotes?: boolean | undefined;
   readOnlyOption?: ReadOnlyOption | undefined;
   /**
-   * If true, a follower adds its term to a read that it forwards. The leader counts that as a heartbeat response, so with three voters a
-   * read takes one message each way. etcd's library ignores the term and confirms the read with a round of heartbeats.
+   * If true, a follower adds its term to a read that it forwards. The leader counts such a read as a heartbeat response, so with
+   * three voters a read takes one message each way. etcd's Raft library ignores the term, and confirms the read with a round of
+   * heartbeats.
    */
   forwardsTermWithReads?: boolean | undefined;
   /** @deprecated Use `forwardsTermWithReads`. */
   tellsTermWithReads?: boolean | undefined;
   /** If true, followers drop proposals instead of forwarding them to the leader. */
   disableProposalForwarding?: boolean | undefined;
-  /** If true, the leader does not check that a membership change may follow the previous one. The application must ensure that. */
+  /**
+   * If true, the leader does not check whether a proposed membership change may follow the previous one. The application must
+   * check that itself.
+   */
   disableConfChangeValidation?: boolean | undefined;
   /** If true, a leader steps down when it is removed or made a learner. */
   stepDownOnRemoval?: boolean | undefined;
@@ -114,7 +127,8 @@ export function checkConfig(config: RaftConfig): CheckedConfig {
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
     maxSizePerMsg,
-    // A limit of 0 would hand out nothing, whereas one byte lets one entry through at a time.
+    // The default is at least one byte, because a limit of 0 would let no entry be applied, whereas 1 lets one entry through at a
+    // time.
     maxCommittedSizePerReady: config.maxCommittedSizePerReady || Math.max(1, maxSizePerMsg),
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || Number.POSITIVE_INFINITY,
     maxInflightMsgs: config.maxInflightMsgs ?? 256,
@@ -145,7 +159,7 @@ function problemOf(config: CheckedConfig): string | undefined {
   }
   if (!(config.electionJitterTick > 0)) return `electionJitterTick ${config.electionJitterTick} must be greater than 0`;
   if (!(config.maxInflightMsgs > 0)) return `maxInflightMsgs ${config.maxInflightMsgs} must be greater than 0`;
-  // A byte limit works without a message size limit: it is soft, so one message may exceed it.
+  // `maxInflightBytes` is allowed without a finite `maxSizePerMsg`, because it is a soft limit that one message may exceed.
   if (Number.isFinite(config.maxSizePerMsg) && config.maxInflightBytes < config.maxSizePerMsg) {
     return `maxInflightBytes ${config.maxInflightBytes} must be at least maxSizePerMsg ${config.maxSizePerMsg}`;
   }

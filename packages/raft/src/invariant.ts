@@ -1,6 +1,6 @@
-// Broken invariants. Raft's safety argument is a set of invariants; when one does not hold, no later step can be trusted,
-// so the node must stop. Everything a caller can expect to happen (a dropped proposal, a compacted index) is a value
-// instead and never passes through here.
+// The errors for broken invariants. Raft's safety rests on a set of invariants. If one does not hold, no later step can be trusted, so
+// the node must stop. Expected conditions, such as a dropped proposal or a compacted index, are returned as values and never throw
+// these errors.
 
 /** Thrown on inconsistent state: a bug in this package or the storage, or a corrupt log. The node must stop. */
 export class RaftInvariantError extends Error {

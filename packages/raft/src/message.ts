@@ -33,7 +33,7 @@ export const MessageType = {
 /** One of the values of `MessageType`. */
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];
 
-/** One message. Immutable once sent or stepped. */
+/** One Raft message. It must not be modified once it has been sent or passed to `step`. */
 export interface Message {
   type: MessageType;
   to: bigint;
@@ -52,11 +52,11 @@ export interface Message {
 }
 
 /**
- * The address in `to` of `storageAppend` messages: the component that writes this node's log. The name is from etcd's library and implies no
- * thread.
+ * The value of `to` in `storageAppend` messages. It addresses the component that writes this node's log. The name comes from
+ * etcd's Raft library; no thread is required.
  */
 export const appendThread = 0xffff_ffff_ffff_ffffn;
-/** The address in `to` of `storageApply` messages: the component that applies committed entries on this node. */
+/** The value of `to` in `storageApply` messages. It addresses the component that applies committed entries on this node. */
 export const applyThread = 0xffff_ffff_ffff_fffen;
 
 const noEntries: Entry[] = Object.freeze([]) as unknown as Entry[];

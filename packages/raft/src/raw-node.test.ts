@@ -87,7 +87,7 @@ test("bootstrap() writes a committed entry for the initial member, which can the
   assert.equal(node.basicStatus().role, Role.leader);
 });
 
-test("proposals without a leader are dropped", () => {
+test("a node that knows no leader drops proposals", () => {
   const node = new RawNode(configOf(storageOf(1n, 2n)));
   assert.equal(node.propose(bytes("x")), "dropped");
   assert.equal(node.proposeBatch([bytes("x"), bytes("y")]), "dropped");
@@ -110,7 +110,7 @@ test("step() rejects a local message type such as MsgHup, and a response from an
   assert.equal(node.step(messageFrom(9n, MessageType.appResp, { term: 1 })), "unknown-peer");
 });
 
-test("an invalid configuration is rejected with the field's name", () => {
+test("the RawNode constructor rejects an invalid configuration with an error that names the field", () => {
   const storage = storageOf(1n);
   assert.throws(() => new RawNode(configOf(storage, { id: 0n })), /id must not be 0/);
   assert.throws(() => new RawNode(configOf(storage, { electionTick: 1 })), /electionTick 1/);

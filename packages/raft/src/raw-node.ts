@@ -48,7 +48,10 @@ import { type BasicStatus, basicStatusOf, type Status, statusOf } from "./status
 import { type ConfState, type Entry, EntryType, type HardState, isEmptyHardState, noNode, Role } from "./types.ts";
 import { decodeWitnessRecord, type WitnessRequest } from "./witness-record.ts";
 
-/** The outcome of a message: handled, a proposal that was dropped, or a message that this node must not be sent. */
+/**
+ * The result of passing a message to `step`: it was handled, it was a proposal and was dropped, or it was rejected as a local
+ * message or as coming from an unknown peer.
+ */
 export type StepResult = StepOutcome | "local-message" | "unknown-peer";
 
 /** An initial member of a new group. `context` is opaque application data for its membership entry. */
@@ -66,11 +69,11 @@ export class RawNode {
   #leader: bigint;
   #role: Role;
   #hardState: HardState;
-  /** Messages that this node steps when the last Ready is advanced; empty when no Ready is outstanding. */
+  /** Messages that this node passes to `step` when `advance` is called for the last Ready. Empty when no Ready is outstanding. */
   #onAdvance: Message[] = [];
   #awaitsAdvance = false;
 
-  /** Throws a RangeError for an invalid configuration. Resumes from the state in the storage. */
+  /** Creates a node that resumes from the state in the storage. Throws a RangeError for an invalid configuration. */
   constructor(config: RaftConfig) {
     this.#config = checkConfig(config);
     this.#appliesUnstable = !this.#config.asyncStorageWrites;
@@ -86,7 +89,10 @@ export class RawNode {
     tick(this.#raft);
   }
 
-  /** Restarts the election timeout: a follower postpones its campaign, a leader its quorum check. Affects liveness only. */
+  /**
+   * Resets the election timer, which postpones a follower's next campaign or a leader's next quorum check. This affects only
+   * liveness, not safety.
+   */
   resetElectionTimer(): void {
     this.#raft.electionElapsed = 0;
   }
@@ -110,7 +116,7 @@ export class RawNode {
     return this.#propose(entries);
   }
 
-  /** Proposes a membership change. One that does not fit the membership is committed as an empty entry instead. */
+  /** Proposes a membership change. If it is not valid for the current membership, an empty entry is committed in its place. */
   proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
     const entry = isConfChangeV2(change)
       ? newEntry(EntryType.confChangeV2, encodeConfChangeV2(change))
@@ -119,16 +125,17 @@ export class RawNode {
   }
 
   /**
-   * Puts a committed membership change into effect. Call it for every such entry when it is applied. Returns the
-   * membership for snapshots. A change that the application refuses is applied with node id 0n, or not at all.
+   * Puts a committed membership change into effect, and returns the resulting membership, to be stored in snapshots. Call it
+   * whenever a membership change entry is applied. If the application rejects the change, it must either pass node ID 0n or skip
+   * the call.
    */
   applyConfChange(change: ConfChange | ConfChangeV2): ConfState {
     return applyConfChange(this.#raft, change);
   }
 
   /**
-   * Holds back the commit of entries above `index`: they are not handed out to be applied, and a leader does not announce
-   * them as committed. The hard state still carries the true commit index, so that the owner can make it durable first.
+   * Holds back the commit of entries above `index`: they are not given to the application to apply, and a leader does not announce
+   * them as committed. The hard state still carries the true commit index, so that the application can make it durable first.
    * `undefined` lifts the limit.
    */
   limitCommit(index: number | undefined): void {
@@ -166,7 +173,10 @@ export class RawNode {
     );
   }
 
-  /** Takes the outstanding work. It must be done; without asynchronous storage writes, `advance` must follow. */
+  /**
+   * Returns the outstanding work as a `Ready`. The caller must perform all of it, and then call `advance` unless storage writes
+   * are asynchronous.
+   */
   ready(): Ready {
     if (this.#awaitsAdvance) fail("ready taken again before the last one was advanced");
 
@@ -190,7 +200,10 @@ export class RawNode {
     for (let i = 0; i < answers.length; i++) step(this.#raft, answers[i]!);
   }
 
-  /** Requests a linearizable read; the response comes in a Ready's `readStates`, or never, so retry after a while. */
+  /**
+   * Requests a read index for a linearizable read. The result arrives in the `readStates` of a later Ready. The request may be
+   * lost, so retry after a timeout.
+   */
   readIndex(context: Uint8Array): void {
     const request = newMessage(MessageType.readIndex, noNode);
     request.entries = [newEntry(EntryType.normal, context)];
@@ -222,28 +235,31 @@ export class RawNode {
   }
 
   /**
-   * Makes a witness count in quorums, or none with epoch 0. The epoch is the index of the last applied witness change that set a witness,
-   * or 0 if the voters have changed since. Call it at the start, after `applyConfChange`, and when a snapshot is installed, each time
-   * before the work is reported as done. With an odd number of voters it has no effect.
+   * Sets the epoch of the witness that counts in quorums; 0 means no witness. The epoch is the index of the last applied witness
+   * change that set a witness, or 0 if the voters have changed since. Call this method at startup, after `applyConfChange`, and
+   * when a snapshot is installed, each time before the work is reported as done. With an odd number of voters it has no effect.
    */
   setWitness(epoch: number): void {
     setWitness(this.#raft, epoch);
   }
 
-  /** Reports the payload stored after a Ready's `witnessRequest` (pass the same object), or undefined after a failure or timeout. */
+  /**
+   * Reports the result of a Ready's `witnessRequest`. `request` must be that same object. `payload` is the record that the witness
+   * stores afterwards, or undefined after a failure or timeout.
+   */
   reportWitness(request: WitnessRequest, payload: Uint8Array | undefined): void {
     takeWitnessResponse(this.#raft, request, payload && decodeWitnessRecord(payload));
   }
 
   /**
-   * Notifies a leader that a follower is about to stop, so that it holds the witness beforehand if it will need to. Returns true once
-   * the follower has nothing to wait for. The announcement expires after an election timeout, so repeat it.
+   * Notifies a leader that a follower is about to stop, so that the leader can first hold the witness if it will need the witness
+   * to commit. Returns true once the follower may stop. The announcement expires after an election timeout, so repeat the call.
    */
   announceDeparture(id: bigint): boolean {
     return announceDeparture(this.#raft, id);
   }
 
-  /** How this node uses the witness; `none` unless it leads. */
+  /** This node's role with respect to the witness. It is `none` unless this node is the leader. */
   get witnessRole(): WitnessRole {
     return this.#raft.witness?.role ?? "none";
   }
@@ -259,8 +275,9 @@ export class RawNode {
   }
 
   /**
-   * Starts a new group: the storage must be empty. The members are entries of the log, committed from the start, so that
-   * every member that starts with the same list has the same log. A storage that starts with a membership needs no bootstrap.
+   * Bootstraps a new group. The storage must be empty. Each initial member is written to the log as a committed membership change,
+   * so that all nodes that start with the same `peers` have the same log. A storage that already holds a membership needs no
+   * bootstrap.
    */
   bootstrap(peers: readonly BootstrapPeer[]): void {
     const raft = this.#raft;
@@ -282,11 +299,11 @@ export class RawNode {
     // Apply the changes now, so that the node can campaign before its owner has applied the entries.
     for (const change of changes) applyConfChange(raft, change);
 
-    // An empty previous state makes the first Ready carry the hard state.
+    // Reset the last reported hard state to empty, so that the first Ready includes the hard state.
     this.#hardState = { term: 0, vote: noNode, commit: 0 };
   }
 
-  /** Fixes the current election timeout; the next change of role or term draws a new one. For tests and simulations. */
+  /** Sets the randomized election timeout to `ticks`, until the next change of role or term draws a new one. For tests and simulations. */
   pinElectionTimeout(ticks: number): void {
     this.#raft.electionTimeout = ticks;
   }

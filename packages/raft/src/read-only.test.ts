@@ -33,7 +33,7 @@ test("a heartbeat response with an unknown context is ignored", () => {
   assert.equal(queue.acks.size, 0);
 });
 
-test("heartbeats request no read confirmation when no read is pending", () => {
+test("the heartbeat context is empty when no read is pending", () => {
   assert.equal(new ReadOnlyQueue().heartbeatContext().length, 0);
 });
 

@@ -1,7 +1,7 @@
-// Linearizable reads without log entries (Raft thesis, section 6.4). A leader notes its commit index for every read and
-// checks with the voters, with the next heartbeats, whether it still leads. Reads are numbered within a term; a heartbeat carries
-// the number of the newest read, an echo of number n confirms every read up to n. So one round confirms any number of reads.
-// Bound: `maxUnconfirmedReads`; further reads are dropped, as any message may be, and their callers retry.
+// Linearizable reads without log entries (Raft thesis, section 6.4). For every read, the leader records its commit index, and uses the
+// next heartbeats to check that it is still the leader. Reads are numbered within a term. A heartbeat carries the number of the newest
+// read, and a response that echoes number n confirms every read up to n, so one round confirms any number of reads. At most
+// `maxUnconfirmedReads` reads wait. Further reads are dropped, as any message may be, and their callers retry.
 
 import type { Message } from "./message.ts";
 import { noBytes } from "./types.ts";
@@ -12,7 +12,7 @@ export const maxUnconfirmedReads = 65_536;
 /** A read that waits for a quorum to confirm the leader. */
 export interface UnconfirmedRead {
   request: Message;
-  /** The commit index when the leader took the read. */
+  /** The leader's commit index at the time when it accepted the read request. */
   index: number;
 }
 
@@ -28,14 +28,17 @@ export class ReadOnlyQueue {
     return this.#acks;
   }
 
-  /** Queues a read; false when too many wait already. */
+  /** Queues a read. Returns false, without queuing it, if `maxUnconfirmedReads` reads are already waiting. */
   add(read: UnconfirmedRead): boolean {
     if (this.#waiting.length >= maxUnconfirmedReads) return false;
     this.#waiting.push(read);
     return true;
   }
 
-  /** The context for heartbeats: the newest read's number as 8 bytes, little endian; empty when no read waits. */
+  /**
+   * Returns the `context` for heartbeats: the newest read's sequence number as 8 bytes, little endian. It is empty if no read is
+   * waiting.
+   */
   heartbeatContext(): Uint8Array {
     if (this.#waiting.length === 0) return noBytes;
     const context = new Uint8Array(8);

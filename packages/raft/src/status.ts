@@ -46,7 +46,7 @@ export function basicStatusOf(raft: Raft): BasicStatus {
   };
 }
 
-/** Returns the whole status, copied. */
+/** Returns a copy of the node's full status. */
 export function statusOf(raft: Raft): Status {
   const progress = raft.role === Role.leader ? progressOf(raft) : new Map<bigint, ProgressStatus>();
   return { ...basicStatusOf(raft), confState: copyOf(raft.tracker.confState), progress };

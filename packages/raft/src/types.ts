@@ -7,7 +7,10 @@ export const EntryType = { normal: 0, confChange: 1, confChangeV2: 2 } as const;
 /** One of the values of `EntryType`. */
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** One log entry. Immutable once handed over; `data` may be a view that the receiver must copy to keep for long. */
+/**
+ * One log entry. It must not be modified once it has been passed to or from Raft. `data` may be a view into a larger buffer, so
+ * copy it to keep it for long.
+ */
 export interface Entry {
   term: number;
   index: number;

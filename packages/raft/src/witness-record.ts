@@ -10,7 +10,7 @@ import { noNode } from "./types.ts";
 
 /** The decoded state of the witness. */
 export interface WitnessRecord {
-  /** The index of the log entry since which the witness counts for the writer's voters. */
+  /** The writer's witness epoch: the index of the log entry from which the witness counts in the quorums of the writer's set of voters. */
   readonly epoch: number;
   readonly term: number;
   /** The writer's request counter, which orders the writes within one term. */
@@ -47,7 +47,10 @@ export function decodeWitnessRecord(payload: Uint8Array): WitnessRecord | undefi
   return { ...counters, writer: view.getBigUint64(26), isHeld: payload[1] === 1 };
 }
 
-/** Returns the payload to store for a request, or undefined if nothing is to be written. Throws if the payload is corrupt. */
+/**
+ * Applies a request to the witness's stored payload. Returns the new payload to store, or undefined if nothing is to be written.
+ * Throws if the stored payload is corrupt.
+ */
 export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8Array | undefined {
   const record = decodeWitnessRecord(payload);
   if (record === undefined) throw new Error("the witness record is corrupt, or a later release wrote it");
@@ -55,22 +58,28 @@ export function stepWitness(payload: Uint8Array, request: WitnessRequest): Uint8
   return encode({ ...request, writer: request.from, isHeld: request.type !== "release" });
 }
 
-/** The node that a forced recovery continues from, and the epoch at the end of its log. */
+/** The node from which a forced quorum recovery continues, and the witness epoch at the end of that node's log. */
 export type Survivor = Pick<WitnessRequest, "from" | "epoch">;
 
-/** Returns whether a forced recovery has retired the record. Its writer is then the survivor. */
+/** Returns whether a forced quorum recovery has fenced the record. The `writer` of a fenced record is the surviving member. */
 export function isFenced(record: WitnessRecord): boolean {
   return record.epoch === fencedEpoch;
 }
 
-/** Returns whether, according to the record, the witness may have helped commit entries that the survivor and a majority both lack. */
+/**
+ * Returns whether the record shows that the witness may have helped to commit entries that neither the surviving member nor a
+ * majority has.
+ */
 export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor): boolean {
   if (isFenced(record)) return record.writer !== from || record.isHeld;
   if (record.epoch !== epoch) return record.epoch > epoch;
   return record.isHeld && record.writer !== from;
 }
 
-/** Returns a fenced record, which refuses all later requests. It preserves `mayLackCommits`, so a recovery can be repeated. */
+/**
+ * Returns a fenced copy of the record, which refuses all later requests. `mayLackCommits` gives the same result for the fenced
+ * record, so a recovery can be repeated.
+ */
 export function fenceWitness(record: WitnessRecord, survivor: Survivor): Uint8Array {
   const isHeld = mayLackCommits(record, survivor);
   return encode({ ...record, epoch: fencedEpoch, sequence: record.sequence + 1, writer: survivor.from, isHeld });
@@ -96,11 +105,11 @@ export function isGranted(record: WitnessRecord, request: WitnessRequest): boole
 }
 
 function permits(record: WitnessRecord, request: WitnessRequest): boolean {
-  // An epoch starts with an entry that a majority has, so it starts without a holder.
+  // Any request of a newer epoch is permitted. An epoch starts with an entry that a majority has, so no node holds the witness yet.
   if (request.epoch !== record.epoch) return request.epoch > record.epoch;
   if (request.term === record.term) return request.from === record.writer && request.sequence > record.sequence;
   if (request.term < record.term) return false;
-  // A leader has every committed entry already. A candidate has them if the holder voted for it.
+  // A leader already has every committed entry. A candidate has them all if the node that holds the witness voted for it.
   const isLeader = request.type === "hold" || request.type === "release";
   return isLeader || !record.isHeld || request.supporters.includes(record.writer);
 }

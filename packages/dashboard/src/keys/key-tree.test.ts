@@ -52,7 +52,7 @@ async function readAll(tree: KeyTree): Promise<string[]> {
 const treeOf = (keys: readonly string[], load: LoadChildren) =>
   new KeyTree({ prefix: "", keys: keys.length, separator: "/" }, { load, onChange: () => {} });
 
-test("a folder of a million keys shows any row after one request", async () => {
+test("in a folder of a million keys, jumping to any row needs only one request", async () => {
   const total = 1_000_000;
   const nameAt = (at: number) => String(at).padStart(7, "0");
   let asked = 0;
@@ -106,7 +106,7 @@ test("scrolling shows every name once and in order, after any earlier jumps", as
   );
 });
 
-test("folders expand and collapse in place", async () => {
+test("KeyTree.toggle() inserts a folder's rows below the folder, and removes them when it is toggled again", async () => {
   const keys = ["a", "b/1", "b/2/x", "b/2/y", "c"];
   const tree = treeOf(keys, memberWith(keys).load);
   await readAll(tree);
@@ -190,7 +190,7 @@ test("after refresh(), the visible rows show the keys that other clients created
   );
 });
 
-test("a refresh requests only visible rows, and keeps unchanged ones", async () => {
+test("KeyTree.refresh() requests only the visible rows, and reuses the objects of unchanged rows", async () => {
   const keys = Array.from({ length: 5_000 }, (_, at) => String(at).padStart(4, "0"));
   const { load, asked } = memberWith(keys);
   const tree = treeOf(keys, load);
@@ -221,7 +221,7 @@ test("a folder that fails to load shows the error, and is not requested again", 
   assert.equal(asked, 1);
 });
 
-test("a tree of one row shows the keys that another client adds", async () => {
+test("after refresh(), a KeyTree with a single row shows a key that another client has added", async () => {
   const names = ["a"];
   const load = async () => ({ children: names.map((name) => ({ name, count: 1, isFolder: false })), isLast: true });
   const tree = new KeyTree({ prefix: "", keys: 0, separator: "/" }, { load, onChange: () => {} });

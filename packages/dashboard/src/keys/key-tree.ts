@@ -1,6 +1,6 @@
 /**
- * Keys as a tree of folders, rendered row by row. A row is located without traversing the rows before it, so a folder
- * of a million keys costs as much as one of ten. A folder loads its names when its rows become visible.
+ * Keys as a tree of folders, rendered row by row. A row is located without traversing the rows before it, so a folder with a
+ * million keys costs no more than a folder with ten. A folder loads its names when its rows become visible.
  */
 import type { ByteString } from "../lib/byte-string.ts";
 import { type Child, ChildList, type Gap, type Slice, sliceLength } from "./child-list.ts";
@@ -10,7 +10,7 @@ const parentStep = 1_000;
 /** The maximum number of names that a member returns per request. */
 const limitMax = 1_000;
 
-/** Which names below a prefix to return. */
+/** A query for one page of the child names below a prefix. */
 export interface ChildrenQuery {
   readonly prefix: ByteString;
   /** The name after which the page starts; undefined to start at the first name. */
@@ -20,7 +20,7 @@ export interface ChildrenQuery {
   readonly limit: number;
 }
 
-/** Returns names below a prefix in their order; `isLast` means that none follow. */
+/** A function that loads a sorted page of the child names below a prefix. `isLast` is true if no more names follow. */
 export type LoadChildren = (query: ChildrenQuery) => Promise<Slice & { readonly isLast: boolean }>;
 
 /** One row of the tree: a name, or a placeholder for one that is not loaded yet. */
@@ -28,7 +28,7 @@ export interface TreeRow {
   /** The zero-based index among all rows. */
   readonly row: number;
   readonly depth: number;
-  /** The part of the key before the name. */
+  /** The key prefix of the folder that contains this row, which is the part of the key before the row's name. */
   readonly prefix: ByteString;
   readonly child: Child | undefined;
   readonly isOpen: boolean;
@@ -40,19 +40,19 @@ interface Folder {
   readonly prefix: ByteString;
   readonly depth: number;
   readonly list: ChildList;
-  /** Open folders in this one, by name. */
+  /** Map from a name to each open subfolder of this folder. */
   readonly open: Map<ByteString, Folder>;
   isLoading: boolean;
   error: unknown;
 }
 
-/** The position of an unloaded row: its gap, and its index within that gap. */
+/** The position of a row whose name is not loaded yet: the gap (run of unloaded rows) that contains it, and its index within that gap. */
 interface GapRow {
   readonly gap: Gap;
   readonly row: number;
 }
 
-/** Callbacks for rows while they are collected. */
+/** Callbacks that are called while rows are collected: `onGap` for rows that are not loaded yet, and `onName` for loaded ones. */
 interface RowHandlers {
   readonly onGap?: (folder: Folder, place: GapRow) => void;
   readonly onName?: (folder: Folder, child: Child) => void;
@@ -264,7 +264,7 @@ function walkNames(folder: Folder, children: readonly Child[], way: Walk): void 
   way.at += children.length;
 }
 
-/** Finds a name in a sorted list by binary search. */
+/** Returns the index of a name in a sorted list, found by binary search, or undefined if the name is absent. */
 function placeOf(children: readonly Child[], name: ByteString): number | undefined {
   let low = 0;
   let high = children.length;

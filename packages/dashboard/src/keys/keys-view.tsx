@@ -19,7 +19,7 @@ export function placeOfKey(key: ByteString, space: KeySpace["name"] = "v3"): str
   return placeText(`keys/${space}`, { prefix: shownText(folder), key: shownText(key) });
 }
 
-/** Shows the keys of v3 or v2. */
+/** Shows the key browser for the v3 or the v2 key space. */
 export function KeysView({ place }: { readonly place: Place }) {
   const { connection } = useApp();
   const [separator, setSeparator] = useState("/");
@@ -88,14 +88,14 @@ export function KeysView({ place }: { readonly place: Place }) {
 /** How often to poll for changed keys. */
 const lookMs = 2_000;
 
-/** A tree, the key space and prefix whose keys it shows, and their count and revision at the last refresh. */
+/** A `KeyTree`, together with the key space and prefix that it shows, and the key count and revision at the last refresh. */
 interface MeasuredTree extends Extent {
   readonly tree: KeyTree;
   readonly space: KeySpace;
   readonly prefix: ByteString;
 }
 
-/** Creates a tree once its key count is known, keeps it up to date, and re-renders when its rows change. */
+/** Creates a `KeyTree` once the number of keys is known, keeps the tree up to date, and re-renders when its rows change. */
 function useTree(space: KeySpace, prefix: ByteString) {
   const [, redraw] = useState(0);
   // The previous tree stays visible until the one for the newly typed prefix is ready.

@@ -1,4 +1,4 @@
-/** The metadata of a Kubernetes object, and the guard that hides a Secret's data. */
+/** Shows the metadata of a Kubernetes object, and hides the data of a Secret. */
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
@@ -31,7 +31,7 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
   );
 }
 
-/** The content to guard, and the values that it reveals. */
+/** The props of `SecretGuard`: the content to guard (`children`), and the values that this content would reveal. */
 export interface SecretGuardOptions {
   readonly values: readonly ByteString[];
   /** The handler of an optional Cancel button. Set it if the hidden content, such as the editor, has a Cancel button of its own. */

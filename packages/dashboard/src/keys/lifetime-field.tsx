@@ -1,7 +1,10 @@
 /** The form field for a key's TTL: a choice and a number of seconds. */
 import type { Lifetime } from "./key-space.ts";
 
-/** The selected TTL and its change handler. `hasOne` means that the key already has a TTL, which the user may keep. */
+/**
+ * The props of `LifetimeField`: the selected TTL and its change handler. `hasOne` means that the key already has a TTL, which the
+ * user may keep.
+ */
 export interface LifetimeFieldOptions {
   readonly hasOne: boolean;
   readonly lifetime: Lifetime;

@@ -6,7 +6,7 @@ import { Dialog } from "../ui/index.ts";
 import type { KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
-/** The location of the new key, and the callback for its creation. */
+/** The props of `NewKey`: where to create the key, and a callback to call once it is created. */
 export interface NewKeyOptions {
   readonly space: KeySpace;
   /** The initial content of the name field. */
@@ -15,7 +15,7 @@ export interface NewKeyOptions {
   readonly onClose: () => void;
 }
 
-/** Lets the user name a key and give it a value. */
+/** The form in which the user creates a key, by entering its name and value. */
 export function NewKey({ space, prefix, onCreated, onClose }: NewKeyOptions) {
   const [name, setName] = useState(shownText(prefix));
   const [value, setValue] = useState("");

@@ -5,7 +5,7 @@ import { KeyText, Notice, useApp } from "../ui/index.ts";
 import type { GoToKeys, KeySpace } from "./key-space.ts";
 import { V2Login } from "./v2-login.tsx";
 
-/** The error, and the actions that can resolve it. */
+/** The props of `Refusal`: the error to show, and callbacks for the actions that can resolve it. */
 export interface RefusalOptions {
   readonly space: KeySpace;
   readonly error: unknown;

@@ -1,10 +1,10 @@
-/** Confirms the deletion of all keys with a prefix. */
+/** The dialog that asks the user to confirm the deletion of all keys with a prefix. */
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { Dialog, KeyText } from "../ui/index.ts";
 import type { Extent, KeySpace } from "./key-space.ts";
 
-/** The keys to delete, as the user last saw them. */
+/** The props of `RemoveAll`: the prefix to delete, and the extent of its keys as the user last saw it. */
 export interface RemoveAllOptions {
   readonly space: KeySpace;
   readonly prefix: ByteString;

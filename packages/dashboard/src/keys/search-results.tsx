@@ -1,4 +1,4 @@
-/** The v3 keys whose names contain a text. */
+/** Shows the results of a search: the v3 keys whose names contain the search text. */
 import { type Connection, explain } from "../api/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { KeyText, Notice, useApp, useRequest } from "../ui/index.ts";
@@ -10,12 +10,12 @@ interface Search {
   readonly text: ByteString;
 }
 
-/** The search, and what to do with a key that the user selects. */
+/** The props of `SearchResults`: the search, and a callback for the key that the user selects. */
 export interface SearchResultsOptions extends Search {
   readonly onChoose: (key: ByteString) => void;
 }
 
-/** Lists the first matches among the keys with the prefix. */
+/** Lists the first keys under `prefix` whose names contain `text`. */
 export function SearchResults({ prefix, text, onChoose }: SearchResultsOptions) {
   const { connection } = useApp();
   const { value: keys, error } = useRequest((signal) => search(connection, { prefix, text }, signal), {

@@ -1,4 +1,4 @@
-/** The visible rows of a tree. One element has the focus and handles the arrow keys for all rows. */
+/** Renders the visible rows of a key tree. A single element has the focus, and handles the arrow keys for all rows. */
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { oncePerFrame, onResize } from "../adapters/index.ts";
 import { explain } from "../api/index.ts";
@@ -11,7 +11,7 @@ import type { KeyTree, TreeRow } from "./key-tree.ts";
 const rowPx = 26;
 const pageRows = 15;
 
-/** A tree, the currently open key, and the callback for the user's selection. */
+/** The props of `TreeView`: the tree, the currently selected key, and the callback for a new selection. */
 export interface TreeViewOptions {
   readonly tree: KeyTree;
   readonly chosen: ByteString | undefined;

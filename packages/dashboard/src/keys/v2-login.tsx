@@ -1,4 +1,4 @@
-/** The login form for v2, which has separate users and requires the password with every request. */
+/** The login form for the v2 API, which has its own users and requires the password with every request. */
 import { useState } from "preact/hooks";
 import { utf8Bytes } from "../lib/byte-string.ts";
 

@@ -1,4 +1,7 @@
-/** The editor for a value. It shows a concurrent change to the user before overwriting it. */
+/**
+ * The editor for a key's value. If someone else has changed the value in the meantime, the editor shows that change before
+ * overwriting it.
+ */
 
 import { jsonLines } from "@etcd-ts/data";
 import { useRef, useState } from "preact/hooks";
@@ -10,7 +13,7 @@ import { DifferenceView } from "./difference-view.tsx";
 import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
 import { LifetimeField } from "./lifetime-field.tsx";
 
-/** The key to edit. `onDone` is called after saving or cancelling. */
+/** The props of `ValueEditor`: the key to edit, and `onDone`, which is called after saving or cancelling. */
 export interface ValueEditorOptions {
   readonly space: KeySpace;
   readonly entry: Entry;
@@ -25,7 +28,7 @@ const hints = {
 
 /** Lets the user edit a value. Ctrl+Enter also saves it. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
-  // The last state that the user has seen: from the start of the edit, or from a later conflict.
+  // The key's last state that the user has seen: the one at the start of the edit, or the one that a later conflict showed.
   const seen = useRef<Entry | undefined>(entry);
   const [{ text, form }, setText] = useState(() => editableText(entry.value));
   const [lifetime, setLifetime] = useState<Lifetime>("keep");

@@ -7,7 +7,7 @@ import { shownLines } from "../lib/shown-text.ts";
 import type { Language } from "../lib/syntax-tokens.ts";
 import { useRequest } from "../ui/index.ts";
 
-/** One way to read a value. */
+/** A format in which a value can be displayed. */
 export type ValueForm = "decoded" | "text" | "json" | "hex";
 
 /** A value, and its JSON if it is a Kubernetes object in protobuf. */
@@ -18,7 +18,7 @@ export interface ReadableValue {
 
 let loadedDecoder: KubernetesDecoder | undefined;
 
-/** Returns the decoder once it has loaded. It is fetched only if one of the values needs it. */
+/** Returns the Kubernetes decoder, or undefined until it has loaded. The decoder is fetched only if one of the values needs it. */
 export function useDecoder(values: readonly ByteString[]): KubernetesDecoder | undefined {
   const isNeeded = values.some((value) => value.startsWith(protobufMagic));
   const load = async () => {
@@ -29,7 +29,10 @@ export function useDecoder(values: readonly ByteString[]): KubernetesDecoder | u
   return loadedDecoder;
 }
 
-/** Returns the value with its JSON, if it is a Kubernetes protobuf. Secrets are not masked, so show it only inside a `SecretGuard`. */
+/**
+ * Returns the value, together with its JSON if it is a Kubernetes protobuf. Secrets are not masked, so show the result only inside
+ * a `SecretGuard`.
+ */
 export function readableValue(bytes: ByteString, decode: KubernetesDecoder | undefined): ReadableValue {
   const result = bytes.startsWith(protobufMagic) ? decode?.(toArray(bytes), { showSecrets: true }) : undefined;
   return { bytes, decoded: result?.form === "object" ? result.text : undefined };

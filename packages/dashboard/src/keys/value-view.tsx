@@ -11,7 +11,7 @@ import { formsOf, languageOf, readableValue, useDecoder, type ValueForm, valueLi
 /** The number of bytes shown at first, which browsers lay out quickly. Each click on "Show more" adds four times as many. */
 const stepBytes = 64 * 1024;
 
-/** Shows a value, with a choice of forms and a way to save it. */
+/** Shows a value, with a choice of display formats and a way to save it to a file. */
 export function ValueView({ name, value }: { readonly name: ByteString; readonly value: ByteString }) {
   const decoder = useDecoder([value]);
   const readable = useMemo(() => readableValue(value, decoder), [value, decoder]);
@@ -28,7 +28,7 @@ export function ValueView({ name, value }: { readonly name: ByteString; readonly
       return { lines: valueLines(start, form), isCut: value.length > bytesMax };
     }
 
-    // JSON can be indented only as a whole, and is then longer than the value.
+    // Format the whole value before truncating it, because JSON can be indented only as a whole. The result is longer than the value.
     const whole = valueLines(readable, form);
     return { lines: whole.slice(0, bytesMax), isCut: whole.length > bytesMax };
   }, [readable, form, bytesMax]);

@@ -15,7 +15,7 @@ test("utf8Bytes() and utf8Text() round-trip any text, and utf8Text() returns und
   assert.equal(utf8Bytes("é"), "\xc3\xa9");
 });
 
-test("endOfPrefix() sorts after every key with the prefix, and not after any greater key without the prefix", () => {
+test("the range from a prefix to its endOfPrefix() contains exactly the keys that begin with that prefix", () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 3 }).map(fromArray);
   fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {

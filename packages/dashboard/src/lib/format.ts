@@ -1,7 +1,7 @@
 /** Formats numbers for display: short, of even width, and precise enough to act on. A dash marks an unknown value. */
 
 const dash = "–";
-/** A shared formatter, because `toLocaleString` would create one for each number. */
+/** A shared number formatter. It is reused because `toLocaleString` would create a new formatter for each number. */
 const counts = new Intl.NumberFormat("en-US");
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 const secondMs = 1_000;

@@ -15,7 +15,7 @@ export function hexLines(bytes: ByteString): string {
   return lines.join("\n");
 }
 
-/** Returns bytes as pairs of hexadecimal digits, sixteen a line, which `bytesOfHex` reads. */
+/** Formats bytes as pairs of hexadecimal digits, sixteen per line. `bytesOfHex` parses this format. */
 export function hexText(bytes: ByteString): string {
   const lines = bytes.match(/[\s\S]{1,16}/g) ?? [];
   return lines.map((line) => Array.from(line, hexOf).join(" ")).join("\n");

@@ -25,7 +25,7 @@ export function mayBeSecret(value: ByteString): boolean {
   const object = decodeKubernetesObject(value);
   if (object !== undefined) return object.kind === "Secret";
   if (!/^\s*\{/.test(value)) return false;
-  // In truncated JSON, the data can precede the kind.
+  // Also look for a `data` or `stringData` field, because truncated JSON may contain the data but end before the kind.
   const hasData = /"apiVersion"\s*:\s*"v1"/.test(value) && /"(data|stringData)"\s*:/.test(value);
   return /"kind"\s*:\s*"Secret"/.test(value) || (hasData && !/"kind"\s*:\s*"ConfigMap"/.test(value));
 }

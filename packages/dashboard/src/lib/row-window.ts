@@ -3,7 +3,7 @@
  * longer list is drawn in a shorter element, whose scroll position is scaled.
  */
 
-/** A list's number of rows, and in pixels its row height, viewport height and scroll position. */
+/** The inputs of `rowWindow`: the number of rows, and the row height, viewport height and scroll position in pixels. */
 export interface RowWindowOptions {
   readonly rows: number;
   readonly rowPx: number;
@@ -18,7 +18,7 @@ export interface RowWindow {
   readonly from: number;
   /** The index after the last row to draw. */
   readonly to: number;
-  /** The offset of the first row to draw. */
+  /** The vertical offset in pixels of the first row to draw. */
   readonly topPx: number;
 }
 

@@ -7,7 +7,7 @@ import yaml from "highlight.js/lib/languages/yaml";
 const languages = { ini, json, yaml };
 for (const [name, grammar] of Object.entries(languages)) hljs.registerLanguage(name, grammar);
 
-/** The languages that are coloured. `ini` includes TOML. */
+/** The languages that have syntax highlighting. `ini` includes TOML. */
 export type Language = keyof typeof languages;
 
 /** A piece of text, and the CSS class that colours it. */

@@ -1,4 +1,7 @@
-/** Watches a key prefix. An interrupted watch is reopened only while the page is visible, and then catches up. */
+/**
+ * The view that watches a key prefix and shows its changes. An interrupted watch is reopened only while the page is visible, and
+ * then catches up.
+ */
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { moveTo, nowMs, repeatWhileVisible } from "../adapters/index.ts";
 import { explain, followChanges } from "../api/index.ts";
@@ -37,7 +40,7 @@ const columns: readonly Column<LoggedChange>[] = [
   },
 ];
 
-/** Shows changes as they happen. */
+/** Shows the changes to the keys under a prefix as they happen. */
 export function FollowView({ place }: { readonly place: Place }) {
   const prefix = bytesOfShown(place.about.get("prefix") ?? "");
   const [text, setText] = useState(shownText(prefix));

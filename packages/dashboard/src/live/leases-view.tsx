@@ -1,4 +1,4 @@
-/** Leases with their remaining TTL and their keys, sorted by expiry. */
+/** Shows the leases with their remaining TTL and their keys, sorted by expiry. */
 import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";

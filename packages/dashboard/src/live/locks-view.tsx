@@ -1,4 +1,4 @@
-/** Locks and elections, with their holders and waiters. */
+/** Shows the locks and elections, with their holders and waiters. */
 import type { ClusterReport, LockKey, LockReport } from "@etcd-ts/server";
 import { MemberPages } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";

@@ -1,4 +1,4 @@
-/** The slowest recent requests and the most watched keys, of all members. */
+/** The views that show the slowest recent requests and the most watched keys, across all members. */
 import type { ClusterReport, SlowRequest, WatchedReport } from "@etcd-ts/server";
 import { endOfPrefix } from "../lib/byte-string.ts";
 import { formatBytes, formatCount, formatMs, formatTime } from "../lib/format.ts";

@@ -1,4 +1,4 @@
-/** The start of a value, in one line of a table. */
+/** Shows the start of a value on a single line of a table. */
 import { isSecretKey } from "@etcd-ts/data";
 import type { ByteString } from "../lib/byte-string.ts";
 import { mayBeSecret } from "../lib/kubernetes-object.ts";

@@ -1,4 +1,4 @@
-/** The continuous backup, as each member reports it. */
+/** Shows the status of the continuous backup, as each member reports it. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { formatCount, formatMoment, formatSpan } from "../lib/format.ts";
 import { AllMembers, type Column, Notice, type Reported, StateMark, Table } from "../ui/index.ts";

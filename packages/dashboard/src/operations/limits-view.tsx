@@ -1,4 +1,4 @@
-/** Each member's disk space and memory, the prefix quotas and the rate limits. */
+/** Shows each member's disk space and memory, the prefix quotas and the rate limits. */
 import type { ClusterReport, MemberSummary } from "@etcd-ts/server";
 import { formatBytes, formatCount } from "../lib/format.ts";
 import { Awaited, type Column, KeyText, StateMark, Table, useApp, useRequest } from "../ui/index.ts";

@@ -16,7 +16,7 @@ const parts = [
   ["doctor", "Doctor"],
 ] as const;
 
-/** Shows the section that the URL selects. */
+/** Shows the Operations view, with the section that the URL selects. */
 export function OperationsView({ cluster, place }: { readonly cluster: ClusterReport; readonly place: Place }) {
   const part = parts.find(([name]) => name === place.part)?.[0] ?? "usage";
   return (

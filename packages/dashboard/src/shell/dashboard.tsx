@@ -1,4 +1,4 @@
-/** The root component. It polls the cluster once a second while the page is visible, and shows the view in the URL. */
+/** The root component. It polls the cluster once a second while the page is visible, and shows the view that the URL selects. */
 import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";

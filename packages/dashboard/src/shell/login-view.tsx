@@ -5,13 +5,13 @@ import { Notice, useSubmit } from "../ui/index.ts";
 import { QuorumNotice } from "./quorum-notice.tsx";
 import type { Session } from "./use-session.ts";
 
-/** The session to log in to. `onDone` is called after the login. */
+/** The props of `LoginView`: the session to log in to, and `onDone`, which is called after the login. */
 export interface LoginViewOptions {
   readonly session: Session;
   readonly onDone: () => void;
 }
 
-/** The login form. After an earlier login, it reports that the session has expired. */
+/** The login form. If the user was logged in before, it also reports that the session has expired. */
 export function LoginView({ session, onDone }: LoginViewOptions) {
   const [name, setName] = useState(session.userName ?? "");
   const [password, setPassword] = useState("");

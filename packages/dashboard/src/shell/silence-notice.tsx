@@ -14,13 +14,13 @@ export function useTrouble({ error, sentMs }: RequestState<unknown>): unknown {
   return error ?? (waitedMs > responseTimeoutMs ? new RequestError("unreachable", "no response yet") : undefined);
 }
 
-/** The last response, and the error since then, if any. */
+/** The props of `SilenceNotice`: the member's last response, and the error that has occurred since then, if any. */
 export interface SilenceNoticeOptions {
   readonly asked: RequestState<ClusterReport>;
   readonly trouble: unknown;
 }
 
-/** Shows the error of the connection to the member. */
+/** Shows a notice if the connection to the member has failed. */
 export function SilenceNotice({ asked: { value, answeredMs }, trouble: error }: SilenceNoticeOptions) {
   const now = useNow();
   if (error === undefined) return null;

@@ -14,7 +14,7 @@ const views = [
   ["users", "Users"],
 ] as const;
 
-/** The current view, the cluster's health summary and the user's session. */
+/** The props of `TopBar`: the current view, the cluster's health summary and the user's session. */
 export interface TopBarOptions {
   readonly view: string;
   readonly judgement: Assessment | undefined;
@@ -22,7 +22,7 @@ export interface TopBarOptions {
   readonly session: Session;
 }
 
-/** Shows the bar above the view. */
+/** Shows the top bar of the dashboard, with the navigation links to the views. */
 export function TopBar({ view, judgement, isReadOnly, session }: TopBarOptions) {
   return (
     <header class="top">

@@ -1,4 +1,4 @@
-/** The user's login, which lasts while the tab is open, and their permissions. */
+/** Manages the user's login, which lasts while the tab is open, and the user's permissions. */
 import { useCallback, useEffect, useState } from "preact/hooks";
 import { keepText, keptText } from "../adapters/index.ts";
 import {
@@ -22,7 +22,7 @@ export interface Session {
   readonly logOut: () => void;
 }
 
-/** Returns the login of this tab, and gives its token to the connection. */
+/** Returns the login session of this browser tab, and sets the session's token on the connection. */
 export function useSession(connection: Connection): Session {
   const [userName, setUserName] = useState(() => {
     connection.authorization = keptText(tokenName, "tab");
@@ -41,7 +41,8 @@ export function useSession(connection: Connection): Session {
   useEffect(() => {
     setPermissions(userName === undefined ? allPermissions : noPermissions);
     if (userName === undefined) return;
-    // The member authorizes every request anyway, so a failure here only makes the page offer too many actions.
+    // If the permissions cannot be loaded, assume all of them. The member authorizes every request anyway, so the page merely offers
+    // too many actions.
     permissionsOf(new Users(connection), userName).then(setPermissions, () => setPermissions(allPermissions));
   }, [connection, userName]);
   const logIn = useCallback(

@@ -18,14 +18,14 @@ export interface Reported<T> {
   readonly report: T;
 }
 
-/** The route below `api/` to poll, and how to show the reports. */
+/** The props of `AllMembers`: the route below `api/` to poll (`topic`), and the function that renders the reports. */
 export interface AllMembersOptions<T> {
   readonly cluster: ClusterReport;
   readonly topic: "slow" | "watchers" | "holders" | "clients" | "backup";
   readonly children: (reports: readonly Reported<T>[]) => ComponentChildren;
 }
 
-/** Polls every member; `missing` names those that gave no report. */
+/** Polls every member for its report on `topic`. In the result, `missing` lists the members that returned no report. */
 export function useAllMembers<T>({ cluster, topic }: Omit<AllMembersOptions<T>, "children">) {
   const { connection } = useApp();
   const members = useRef(cluster.members);
@@ -48,7 +48,7 @@ export function useAllMembers<T>({ cluster, topic }: Omit<AllMembersOptions<T>, 
   return useRequest(collect, { everyMs, about: [topic] });
 }
 
-/** Shows the reports of the members that respond, and names the others. */
+/** Shows the reports of the members that respond, and a notice that lists the members that did not. */
 export function AllMembers<T>({ children, ...options }: AllMembersOptions<T>) {
   const { value, error } = useAllMembers<T>(options);
   if (error !== undefined) return <Notice state="warn">{explain(error)}</Notice>;

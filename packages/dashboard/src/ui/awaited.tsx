@@ -11,7 +11,7 @@ export interface AwaitedOptions<T> {
   readonly children: (rows: readonly T[]) => ComponentChildren;
 }
 
-/** Shows the rows, or the reason why there are none. */
+/** Shows the rows of a response, an error notice, or the `empty` text if there are no rows. */
 export function Awaited<T>({ asked: { value, error }, empty, children }: AwaitedOptions<T>) {
   return (
     <>

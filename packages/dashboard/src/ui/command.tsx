@@ -13,7 +13,7 @@ export function Command({ lines }: { readonly lines: readonly string[] }) {
   );
 }
 
-/** Copies a text when it is pressed, and says whether that worked. */
+/** A button that copies `text` to the clipboard, and shows whether that succeeded. */
 export function CopyButton({ text, name = "Copy" }: { readonly text: string; readonly name?: string }) {
   const [state, setState] = useState<"idle" | "copied" | "refused">("idle");
   const copy = async () => setState((await copyText(text)) ? "copied" : "refused");

@@ -19,7 +19,7 @@ export interface TableOptions<T> {
   readonly keyOf: (row: T) => string;
 }
 
-/** Draws a table; the first column names each row. */
+/** Renders a table. Its first column holds the name of each row. */
 export function Table<T>({ name, columns, rows, keyOf }: TableOptions<T>) {
   return (
     <table aria-label={name}>

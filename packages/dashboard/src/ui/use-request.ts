@@ -1,14 +1,14 @@
-/** Requests of a view to the member: sent once, or repeated while the page is visible. */
+/** Sends a view's request to the member, either once or repeatedly while the page is visible. */
 import { useCallback, useEffect, useRef, useState } from "preact/hooks";
 import { nowMs, repeatWhileVisible } from "../adapters/index.ts";
 
-/** The last response, and any error since then. */
+/** The state of a request: its last response, and any error that has occurred since then. */
 export interface RequestState<T> {
   /** The last successful response; undefined until the first one arrives. */
   readonly value: T | undefined;
   /** The error of the last request; undefined if it succeeded. */
   readonly error: unknown;
-  /** When `value` arrived, on the browser's clock. */
+  /** The time at which `value` arrived, in milliseconds on the browser's clock. */
   readonly answeredMs: number;
   /** Returns the time at which the pending request was sent, or undefined if no request is pending. */
   readonly sentMs: () => number | undefined;

@@ -12,7 +12,7 @@ export interface RoleRow {
   readonly permissions: readonly Permission[];
 }
 
-/** All roles, and the callback for changes. */
+/** The props of `RolesTable`: the roles to show, and a callback for changes. */
 export interface RolesTableOptions {
   readonly users: Users;
   readonly rows: readonly RoleRow[];

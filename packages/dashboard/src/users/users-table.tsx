@@ -9,7 +9,7 @@ export interface UserRow {
   readonly roles: readonly string[];
 }
 
-/** All users, the roles to choose from, and the callback for changes. */
+/** The props of `UsersTable`: the users to show, the roles to choose from, and a callback for changes. */
 export interface UsersTableOptions {
   readonly users: Users;
   readonly rows: readonly UserRow[];
@@ -20,7 +20,7 @@ export interface UsersTableOptions {
 
 type Prompt = { readonly about: "add" | "password" | "delete"; readonly name: string };
 
-/** Shows users, and lets the user add, change and delete them. */
+/** Shows the table of users, with controls to add, change and delete them. */
 export function UsersTable({ users, rows, roles, isReadOnly, onChange }: UsersTableOptions) {
   const [asking, setPrompt] = useState<Prompt>();
   const columns: Column<UserRow>[] = [

@@ -6,7 +6,10 @@ const batchKeysMax = 128;
 /** Maximum bytes of keys and values in a batch. It is below the default of `--max-request-bytes`, 1.5 MiB. */
 const batchBytesMax = 1024 * 1024;
 
-/** The changes of one transaction, which must compare each key's modification revision with `guardRevision`. */
+/**
+ * The changes that go into one transaction. The transaction must compare each key's modification revision with the result of
+ * `guardRevision`.
+ */
 export interface ChangeBatch {
   readonly changes: readonly KeyChange[];
   /** Whether there is no other batch, so that the whole write can be atomic. */
@@ -34,7 +37,7 @@ export async function* batchChanges(all: AsyncIterable<KeyChange> | Iterable<Key
   if (changes.length > 0) yield { changes, isOnly };
 }
 
-/** Returns the modification revision that the key still has if nobody has changed it; 0 for a key that did not exist. */
+/** Returns the modification revision that a transaction must expect for the key: the one that was read, or 0 if the key did not exist. */
 export function guardRevision({ current }: KeyChange): number {
   return current?.modRevision ?? 0;
 }

@@ -1,4 +1,4 @@
-/** Compares two sorted streams of keys in constant memory. */
+/** Pairs up the records of two sorted streams by key, so that they can be compared in constant memory. */
 import { compareBytes, type KeyRecord, type SortedRecords } from "../keys/index.ts";
 
 /** A key's current record and the record that it should have. Either is undefined if the key does not exist on that side. */

@@ -4,8 +4,9 @@ import { hasPrefix } from "../keys/index.ts";
 import { differs, type KeyChange } from "./pair-keys.ts";
 
 /**
- * The treatments of a key that has a lease in the file or in the cluster. `skip` leaves it alone. `ttl` writes it with the
- * lease that it has in the cluster, or else with a new lease of the file's TTL. `permanent` writes it without a lease.
+ * The ways in which an import can treat a key that has a lease in the file or in the cluster. `skip` leaves the key alone. `ttl`
+ * writes it with the lease that it has in the cluster, or else with a new lease of the file's TTL. `permanent` writes it without a
+ * lease.
  */
 export const leasePolicies = ["skip", "ttl", "permanent"] as const;
 
@@ -16,7 +17,7 @@ export interface ImportPolicy {
   readonly leased: (typeof leasePolicies)[number];
 }
 
-/** The decision for one key. `ignore` is for a key that only the cluster has. */
+/** The action that an import takes for one key. `ignore` is for a key that is in the cluster but not in the file. */
 export type ImportStep =
   | { readonly kind: "unchanged" | "ignore" }
   | { readonly kind: "skip"; readonly reason: string }

@@ -42,7 +42,7 @@ export function recordJson({ key, value, createRevision, modRevision, version, l
     members += `,"create_revision":${createRevision},"mod_revision":${modRevision},"version":${version}`;
   }
 
-  // The ID is a hexadecimal string, as `etcdctl lease` expects. jq would round a number.
+  // Write the lease ID as a hexadecimal string, which is the form that `etcdctl lease` expects. jq would round it if it were a number.
   if (lease !== 0n) members += `,"lease":"${lease.toString(16)}"`;
   if (lease !== 0n && ttl !== undefined) members += `,"ttl":${ttl}`;
   return `{${members}}`;

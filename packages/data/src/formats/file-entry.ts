@@ -14,18 +14,18 @@ export interface FileFacts {
   readonly header?: ExportHeader | undefined;
   /** Whether an export's key count differs from the count in its trailer. */
   readonly isEdited?: boolean;
-  /** Says why keys may be missing from the file, if that is known. */
+  /** The reason why keys may be missing from the file, if one is known. */
   readonly partialReason?: string;
   /** Warnings to show to the user, one sentence each. */
   readonly warnings: readonly string[];
 }
 
-/** A whole file in memory, in the file's own order. */
+/** The entire content of a key file in memory, with the entries in file order. */
 export interface FileContent extends FileFacts {
   readonly entries: FileEntry[];
 }
 
-/** The name of a field as messages show it, and its line. */
+/** The name of a field as error messages show it, and the number of the line that it is on. */
 export interface FieldPlace {
   readonly name: string;
   readonly line: number;

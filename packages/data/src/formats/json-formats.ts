@@ -1,4 +1,7 @@
-/** Recognizes and reads the formats that are JSON documents. Where two formats would give different keys, it does not guess. */
+/**
+ * Detects and reads the key file formats that are JSON documents. If a file fits two formats that would yield different keys, it
+ * is rejected instead of guessing the format.
+ */
 import { ExportReader, recordFields } from "./export-reader.ts";
 import { base64Field, countField, type FileContent, type FileEntry, plainEntry, textField } from "./file-entry.ts";
 import { KeyFileError, quoted } from "./key-file-error.ts";
@@ -112,7 +115,7 @@ function keyValueOf(node: JsonNode): FileEntry {
   const fields = fieldsOf(node);
   const count = (name: string) => countField(fields[name], { name, line });
 
-  // A misspelled "value" would otherwise be read as an empty one.
+  // Reject unknown fields, because a record with a misspelled "value" field would otherwise be read as having an empty value.
   const unknown = Object.keys(fields).find((name) => !recordFields.has(name) || name.endsWith("_base64"));
   if (unknown !== undefined) throw new KeyFileError(line, `unknown field ${quoted(unknown)}`);
 

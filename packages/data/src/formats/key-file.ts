@@ -123,7 +123,7 @@ function sortedInMemory({ entries, ...facts }: FileContent): KeyFile {
 
 const sizeOf = ({ key, value }: KeyRecord): number => key.length + value.length;
 
-/** Measures the entries of a file, and rejects empty keys and adjacent duplicates. */
+/** Collects statistics on the entries of a file, such as count, size and order. Rejects empty keys and adjacent duplicates. */
 class Survey {
   firstUnsorted: FileEntry | undefined;
   totalBytes = 0;
@@ -149,7 +149,7 @@ class Survey {
     if (this.#largest === undefined || sizeOf(entry) > sizeOf(this.#largest)) this.#largest = entry;
   }
 
-  /** Describes a file whose entries were added in key order. */
+  /** Returns the `KeyFile` with the measured statistics. The entries must have been added in key order. */
   describe(facts: FileFacts, records: KeyFile["records"]): KeyFile {
     // If keys were renamed or added outside the prefix, the header no longer describes the file.
     const prefix = facts.header?.prefix;

@@ -54,7 +54,7 @@ function encodingOf([first, second]: Uint8Array): string {
 }
 
 function linesBeforeFault(chunk: Uint8Array, encoding: string): number {
-  // A chunk may begin with the rest of a valid character.
+  // Skip leading replacement characters, because the chunk may begin in the middle of a valid multi-byte character.
   const text = new TextDecoder(encoding).decode(chunk).replace(/^\ufffd{1,3}/, "");
   return text.slice(0, Math.max(0, text.indexOf("\ufffd"))).split(lineEnd).length - 1;
 }

@@ -11,7 +11,7 @@ export async function readYamlMap(text: string): Promise<FileContent> {
   const lineCounter = new LineCounter();
   const lineAt = (offset: number) => Math.max(1, lineCounter.linePos(offset).line);
 
-  // The parser's own search for duplicate keys takes quadratic time.
+  // Disable `uniqueKeys`, because the parser's own search for duplicate keys takes quadratic time.
   const documents = parseAllDocuments(text, {
     schema: "failsafe",
     uniqueKeys: false,
@@ -54,7 +54,7 @@ export async function readYamlMap(text: string): Promise<FileContent> {
 function scalarBytes({ source, tag, anchor, type }: Scalar.Parsed, place: FieldPlace): Uint8Array {
   if (tag === `${standardTag}binary`) return base64Field(source, place);
 
-  // YAML would read a password such as !secret or &secret as an empty value.
+  // Reject custom tags and bare anchors, because YAML would read an unquoted password such as !secret or &secret as an empty value.
   const isBareAnchor = anchor !== undefined && type === "PLAIN" && source === "";
   if (isBareAnchor || (tag !== undefined && !tag.startsWith(standardTag))) {
     throw new KeyFileError(place.line, `${place.name} is a YAML tag or anchor; quote text that begins with "!" or "&"`);

@@ -1,4 +1,4 @@
-/** The key record that all sources share, and the sort order of keys. */
+/** Defines `KeyRecord`, the form of a key that files and the cluster have in common, and the sort order of keys. */
 
 /** etcd's `KeyValue`, with the TTL of its lease. Revisions and the version are 0 if the source has none. */
 export interface KeyRecord {
@@ -9,7 +9,7 @@ export interface KeyRecord {
   readonly version: number;
   /** The ID of the key's lease, or 0 if the key has none. */
   readonly lease: bigint;
-  /** The seconds for which the lease was granted: 0 if it has expired, undefined if that is unknown. */
+  /** The TTL in seconds with which the key's lease was granted. It is 0 if the lease has expired, and undefined if the TTL is unknown. */
   readonly ttl?: number | undefined;
 }
 

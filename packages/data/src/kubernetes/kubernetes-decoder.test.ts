@@ -61,7 +61,7 @@ test("inlined messages, Quantity, IntOrString and MicroTime fields are decoded t
   assert.equal(lease.spec.renewTime, "1970-01-01T00:00:01.000012Z");
 });
 
-test("large integers are not rounded", () => {
+test("the Kubernetes decoder does not round integers above 2^53", () => {
   assert.match(textOf(stored("v1 Pod", { 1: { 7: 9007199254740993n } })), /"generation": 9007199254740993\n/);
   assert.match(textOf(Buffer.from('{"apiVersion":"a/v1","kind":"A","n":9007199254740993}')), /9007199254740993/);
 });
@@ -94,7 +94,7 @@ test("a Secret's data, annotations and unknown fields are masked unless showSecr
   }
 });
 
-test("an object that is cut off anywhere is reported as damaged", () => {
+test("a Kubernetes object that is truncated at any length is reported as damaged", () => {
   for (let length = 4; length < secret.length; length++)
     assert.equal(decode(secret.subarray(0, length))?.form, "damaged");
 });
@@ -110,7 +110,7 @@ test("values that are not Kubernetes objects are not decoded", () => {
   for (const value of ["", "text", "{", '{"kind":"x"}', "[]"]) assert.equal(decode(Buffer.from(value)), undefined);
 });
 
-test("control characters are escaped, and parse back to themselves", () => {
+test("control characters in a Kubernetes object are escaped in its JSON, which parses back to the original characters", () => {
   const data = "\x1b[2J\x7f\x9b\u202e\r";
   const text = textOf(stored("v1 ConfigMap", { 2: { 1: "__proto__", 2: data } }));
   assert.match(text, /^[ -~\n]+$/);

@@ -1,4 +1,7 @@
-/** Makes the values that kube-apiserver stores readable: built-in kinds in protobuf, custom resources in JSON, and encrypted values. */
+/**
+ * Decodes the values that kube-apiserver stores into readable text. It handles built-in kinds in protobuf, custom resources in
+ * JSON, and encrypted values.
+ */
 import { escapeJsonControls, jsonLines, strictText } from "../lines/index.ts";
 import { maskSecret } from "./mask-secret.ts";
 import { jsonMembers } from "./message-json.ts";
@@ -44,7 +47,10 @@ export async function loadKubernetesDecoder(): Promise<KubernetesDecoder> {
   };
 }
 
-/** Reads a `runtime.Unknown`: field 1 has the API version and the kind, field 2 the object, and field 4 its content type. */
+/**
+ * Converts a `runtime.Unknown` envelope to JSON. Its field 1 has the API version and the kind, field 2 the object, and field 4 the
+ * object's content type.
+ */
 function envelopeJson(schema: Schema, bytes: Uint8Array): string | undefined {
   const envelope = wireFields(bytes);
   if (!envelope?.has(2)) return undefined;

@@ -5,7 +5,7 @@ import { type WireFields, type WireValue, wireFields } from "./wire-fields.ts";
 
 const empty = new Uint8Array(0);
 
-/** The highest field number of each message type that is printed as one value. */
+/** Map from each message type that is printed as a single JSON value to the highest field number of that type. */
 const fieldCounts = { time: 2, microTime: 2, json: 1, quantity: 1, intOrString: 3, strings: 1 } as const;
 
 /** Returns the JSON text of a value, or undefined if the value is not of that type. */

@@ -1,10 +1,10 @@
 /**
- * The schema of Kubernetes' built-in kinds, read from the generated table. `messages` has one row per message, with comma-separated
- * fields of the form `NUMBER NAME TYPE [FORM]`, where the type is a leaf type, a row or `self`.
- * `kinds` has one line per API version, followed by `KIND ROW` for each kind.
+ * The schema of Kubernetes' built-in kinds, read from the generated table. In the table, `messages` has one row per message, with
+ * comma-separated fields of the form `NUMBER NAME TYPE [FORM]`. TYPE is a leaf type, the index of another row, or `self`. `kinds`
+ * has one line per API version: the version, followed by `KIND ROW` for each of its kinds.
  */
 
-/** The types that are not decoded field by field. */
+/** The field types that are printed as a single value, instead of being decoded field by field. */
 export type LeafType =
   | "string"
   | "bytes"
@@ -22,14 +22,20 @@ export interface Field {
   readonly number: number;
   readonly name: string;
   readonly type: LeafType | Message;
-  /** JSON puts the fields of an `inline` message into its parent, and leaves out an `omitZero` field that has its zero value. */
+  /**
+   * How the field appears in JSON: as a `list`, as a `map`, `inline` (its fields are merged into the parent), or `omitZero` (it is
+   * left out if it has its zero value).
+   */
   readonly form?: "list" | "map" | "inline" | "omitZero" | undefined;
 }
 
 /** The fields of a message, in the order in which Kubernetes prints them. */
 export type Message = readonly Field[];
 
-/** Returns the fields of a Kubernetes kind. For an unknown kind, returns only `metadata`, which is field 1 of every object. */
+/**
+ * A function that returns the fields of a Kubernetes kind. For an unknown kind it returns only `metadata`, which is field 1 of
+ * every object.
+ */
 export type Schema = (apiVersion: string, kind: string) => Message;
 
 /** Maximum depth to which a recursive message type is expanded, which bounds decoding. Deeper fields count as unknown. */

@@ -18,7 +18,7 @@ test("jsonLines() puts each property and array element on its own line, and pres
   assert.equal(jsonLines(text), expected);
 });
 
-test("jsonLines() accepts only objects and arrays", () => {
+test("jsonLines() returns undefined unless the text is a valid JSON object or array", () => {
   for (const text of ["12", '"a"', "{a}", "[1", ""]) assert.equal(jsonLines(text), undefined);
 });
 

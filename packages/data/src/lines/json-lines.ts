@@ -5,7 +5,10 @@
 
 const spaces = /\s/;
 const indent = "  ";
-/** The maximum nesting depth, because indentation makes the output grow with the square of the depth. */
+/**
+ * Maximum nesting depth of JSON that is pretty-printed. A limit is needed because indentation makes the output grow with the
+ * square of the depth.
+ */
 const depthMax = 200;
 
 /** Returns the JSON with one member or element per line; undefined if it is not a JSON object or array, or is nested too deeply. */

@@ -1,8 +1,8 @@
 /** Computes a line diff of two texts, with the fewest removed and added lines. */
 
-/** One line of a comparison. */
+/** One line of a line diff. */
 export interface ComparedLine {
-  /** Whether it is in both texts, only in the first, or only in the second. */
+  /** Whether the line is in both texts, only in the first, or only in the second. */
   readonly kind: "same" | "removed" | "added";
   readonly text: string;
 }
@@ -49,7 +49,7 @@ function compareMiddle(old: readonly string[], fresh: readonly string[]): Compar
   return lines;
 }
 
-/** Returns the length of the longest common subsequence of the suffixes at each pair of positions. */
+/** Returns a table that holds, for each pair of positions, the length of the longest common subsequence of the two suffixes. */
 function commonLengths(old: readonly string[], fresh: readonly string[]): Uint32Array {
   const width = fresh.length + 1;
   const lengths = new Uint32Array((old.length + 1) * width);

@@ -14,7 +14,7 @@ export function strictText(bytes: Uint8Array): string | undefined {
   }
 }
 
-/** Returns equivalent JSON in which the control characters that JSON allows in strings are escaped too. */
+/** Returns equivalent JSON that also escapes the control characters that JSON permits unescaped in strings. */
 export function escapeJsonControls(json: string): string {
   return json.replace(controlCharacters, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -72,7 +72,7 @@ test("decoding skips unknown fields of every wire type, including groups", () =>
   }
 });
 
-test("a ten-byte varint keeps its lower 64 bits, and any nonzero bool is true", () => {
+test("decoding keeps the low 64 bits of a ten-byte varint, and reads any nonzero bool as true", () => {
   assert.equal(RangeRequest.decode(hex("18ffffffffffffffffff7f")).limit, -1);
   assert.equal(RangeRequest.decode(hex("3880808080808080808001")).serializable, true);
 });
@@ -107,7 +107,7 @@ test("raft indexes and terms beyond 2^53-1 are refused", () => {
   }
 });
 
-test("ids keep all 64 bits, signed or unsigned", () => {
+test("lease and member IDs round-trip with all 64 bits, whether they are signed or unsigned", () => {
   const id = -(2n ** 63n);
   assert.equal(LeaseGrantRequest.decode(LeaseGrantRequest.encode({ ttl: 5, id })).id, id);
   const header = ResponseHeader.create({ memberId: 2n ** 64n - 1n });
@@ -128,7 +128,7 @@ test("a oneof member with a zero value counts as set", () => {
   assert.equal(Compare.decode(hex("1a01612000")).version, 0);
 });
 
-test("repeated occurrences of a message are merged, and their lists concatenated", () => {
+test("decoding merges repeated occurrences of a message field, and concatenates repeated occurrences of a list field", () => {
   const { leader } = v3electionpb.ProclaimRequest.decode(hex("0a030a01610a0312016b"));
   assert.deepEqual(leader, v3electionpb.LeaderKey.create({ name: hex("61"), key: hex("6b") }));
   const user = authpb.User.decode(hex("1a01611a0162"));
@@ -164,7 +164,7 @@ test("a message that is stored on disk, such as authpb.User, keeps its unknown f
   assert.deepEqual(authpb.User.encode(user), hex("0a01611204deadbeef1a0172f80f05fa0f026869"));
 });
 
-test("nesting depth is limited before the stack overflows", () => {
+test("a message that is nested deeper than depthMax is rejected, instead of overflowing the stack", () => {
   const nested = (levels: number) => {
     let bytes: number[] = [];
     // Each iteration adds two levels: an operation, and the transaction in it.

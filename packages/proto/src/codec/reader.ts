@@ -14,7 +14,7 @@ export const emptyBytes: Uint8Array = new Uint8Array(0);
 /** Maximum nesting depth of a decoded message. etcd's own limit on nested transactions is about half of this. */
 export const depthMax = 512;
 
-/** Number of nested messages that any input may contain. The limit grows by one for every `bytesPerMessage` bytes of input. */
+/** Base limit on the number of nested messages in one input. The limit grows by one for every `bytesPerMessage` bytes of input. */
 const messagesMin = 65_536;
 const bytesPerMessage = 4;
 
@@ -71,8 +71,8 @@ function readVarint(r: Reader, end: number): void {
 }
 
 /**
- * Returns the last varint read as a signed number. Small values skip the multiplication: V8 would produce a double, and
- * from then on box every field that the value reaches, such as reader positions and the indexes of all entries.
+ * Returns the last varint read as a signed number. Small values skip the multiplication, because its result would be a double. V8
+ * would then box every field that the value reaches, such as reader positions and the indexes of all entries.
  */
 function joinHalves(r: Reader): number {
   return r.hi === 0 ? r.lo >>> 0 : r.hi * 0x1_0000_0000 + (r.lo >>> 0);

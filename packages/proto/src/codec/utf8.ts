@@ -10,14 +10,14 @@ const encoder = new TextEncoder();
 const asciiSizeMax = 32;
 
 /**
- * Caches the encoding of the last long string. A string is written right after it is measured, and encoding it once
+ * A buffer that caches the encoding of the last long string. A string is written right after it is measured, and encoding it once
  * natively costs less than one loop to measure it and another to write it.
  */
 const scratch = new Uint8Array(16_384);
 let scratchText = "";
 let scratchSize = 0;
 
-/** Decodes `bytes[start, end)`; throws DecodeError with etcd 3.7's text where it is not UTF-8. */
+/** Decodes `bytes[start, end)` as UTF-8. On invalid UTF-8, throws a DecodeError with the message that etcd 3.7 uses. */
 export function decodeUtf8(bytes: Uint8Array, start: number, end: number): string {
   const ascii = decodeAscii(bytes, start, end);
   if (ascii !== undefined) return ascii;

@@ -37,7 +37,7 @@ export function allocateBytes(size: number): Uint8Array {
 
 /** Returns the size of an unsigned 32-bit varint. */
 export function sizeOfVarint32(value: number): number {
-  // Branch-free, because V8 would deoptimize the first time that a growing index took a new branch.
+  // The computation has no branches, because V8 would deoptimize the function the first time that a growing index took a new branch.
   return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }
 

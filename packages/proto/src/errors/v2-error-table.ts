@@ -1,7 +1,7 @@
 // The numbered errors of the v2 API: message and HTTP status as in etcd 0.4 to 3.4, and the message of 0.2 where it
 // differs. An error number has the same HTTP status on every `/v2` path. The handler supplies the cause and index.
 
-/** Text and HTTP status of one numbered error. */
+/** The message and HTTP status of one v2 API error code. */
 export interface V2Error {
   readonly message: string;
   readonly http: number;
@@ -9,7 +9,7 @@ export interface V2Error {
   readonly message02?: string;
 }
 
-/** Every error number of v2, with the text clients show and the HTTP status it comes with. */
+/** Map from each v2 error code to the message that clients show and its HTTP status. */
 export const v2Errors = {
   100: { message: "Key not found", http: 404, message02: "Key Not Found" },
   101: { message: "Compare failed", http: 412, message02: "Test Failed" },
@@ -49,5 +49,5 @@ export const v2Errors = {
   500: { message: "Client Internal Error", http: 400 },
 } as const satisfies Record<number, V2Error>;
 
-/** The number of a v2 error. */
+/** The numeric code of a v2 API error. */
 export type V2ErrorCode = keyof typeof v2Errors;

@@ -33,11 +33,11 @@ export interface InternalRequestParts {
   readonly username?: string;
   readonly authRevision?: number;
   readonly field: InternalRequestField;
-  /** The request message as it was encoded. */
+  /** The request message, still in its protobuf encoding. */
   readonly raw: Uint8Array;
 }
 
-/** A request as found in the log. */
+/** The parts of a log entry's InternalRaftRequest, with the request itself still encoded. */
 export interface InternalRequestView {
   /** The entry's own ID if it has one (v2 requests and old releases), and otherwise the header's ID. */
   readonly id: bigint;

@@ -1,4 +1,4 @@
-// Messages assembled from encoded parts must equal the output of the full codec.
+// Tests that messages assembled from encoded parts equal the output of the full codec.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

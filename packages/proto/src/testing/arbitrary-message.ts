@@ -1,4 +1,4 @@
-// Random messages of any type, driven by its field descriptions; for tests only.
+// Generates random messages of any type from the type's field descriptions. Only tests use it.
 import fc from "fast-check";
 import type { FieldInfo, MessageType } from "../codec/index.ts";
 

@@ -11,7 +11,7 @@ const plainText = { "Content-Type": "text/plain; charset=utf-8" };
 
 interface PageParts {
   readonly client: EtcdClient;
-  /** The pages about the proxy process itself. */
+  /** The HTTP routes that report on the proxy process itself. */
   readonly routes: readonly HttpRoute[];
   readonly dialer: TlsDialer;
   /** Whether endpoints without a scheme use TLS. */

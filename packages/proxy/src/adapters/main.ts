@@ -87,7 +87,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   log.info("started gRPC proxy", { address: listener.address });
   const tell = (state: ServiceState) => notifyServiceManager(state, { socket: process.env["NOTIFY_SOCKET"], log });
   tell("READY=1");
-  // `bin/launch.cjs` tunes V8 for a long-running process on this event.
+  // On this event, `bin/launch.cjs` tunes V8 for a long-running process.
   (process as EventEmitter).emit("settled");
   const stop = async (): Promise<void> => {
     tell("STOPPING=1");
@@ -115,7 +115,7 @@ function placeOf(address: string): Pick<Place, "host" | "port"> {
 
 /** Returns the address of the additional HTTP listener, with TLS if the URL's scheme requires it. */
 function placeOfPages(url: string, flags: ProxyFlags): Place {
-  // `URL` would reject an empty host, and drop a default port.
+  // Parse with a regular expression, because `URL` would reject an empty host and drop a default port.
   const [, scheme = "http", rest = ""] = /^(?:(\w+):\/\/)?(.*)$/.exec(url) ?? [];
   const isSecure = /^(https|unixs)$/i.test(scheme);
   const tls = { ...serverTls(flags), ...(!isSecure && { certFile: "", keyFile: "", autoTls: false }) };
@@ -141,7 +141,7 @@ async function endpointsOf(flags: ProxyFlags, log: Logger): Promise<readonly str
 
 function limitsOf(flags: ProxyFlags): ConstructorParameters<typeof GrpcServer>[0]["limits"] & object {
   const orNever = (milliseconds: number): number => (milliseconds <= 0 ? Number.POSITIVE_INFINITY : milliseconds);
-  // A request that is too large to forward is refused before it is received.
+  // Apply the send limit to incoming requests too, so that a request that is too large to forward is refused before it is received.
   const sizeLimits = [flags["max-recv-bytes"], flags["max-send-bytes"]].filter((bytes) => bytes > 0);
 
   return {
@@ -158,7 +158,7 @@ function openClient(
   { dialer, endpoints }: { readonly dialer: TlsDialer; readonly endpoints: readonly string[] },
 ): EtcdClient {
   const { "dial-keepalive-time": intervalMs, "dial-keepalive-timeout": timeoutMs } = flags;
-  // The lower bound and the default are those of grpc-go.
+  // The minimum interval of 10 s and the default timeout of 20 s are those of grpc-go.
   const keepalive = {
     keepaliveIntervalMs: Math.max(10_000, intervalMs),
     keepaliveTimeoutMs: timeoutMs > 0 ? timeoutMs : 20_000,
@@ -226,7 +226,7 @@ function syncEndpoints(
   let timer: { cancel(): void } | undefined;
   const sync = async (): Promise<void> => {
     const before = client.endpoints.sort().join();
-    // Without a response the endpoints stay as they are.
+    // Ignore errors: if no member responds, the endpoints stay as they are.
     await client.syncEndpoints({ timeoutMs: Math.max(intervalMs, 1_000) }).catch(() => {});
     const { endpoints } = client;
     if (endpoints.sort().join() !== before)

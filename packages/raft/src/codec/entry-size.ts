@@ -32,7 +32,10 @@ export interface Run {
   to: number;
 }
 
-/** Returns the end of the longest prefix of a run that fits `maxSizeBytes`; the first entry always fits. */
+/**
+ * Returns the end index of the longest prefix of a run that fits into `maxSizeBytes`. The first entry is always included, even if
+ * it is larger.
+ */
 export function fittingEnd({ entries, from, to }: Run, maxSizeBytes: number): number {
   if (to - from <= 1 || maxSizeBytes === Number.POSITIVE_INFINITY) return to;
   let size = entrySize(entries[from]!);

@@ -12,12 +12,15 @@ import {
 } from "./conf-change.ts";
 import { MembershipDraft } from "./membership-draft.ts";
 
-/** A successful change, with the nodes whose progress is reset, or the reason why it was rejected. */
+/**
+ * The result of a membership change: on success the new membership and the nodes whose progress must be reset (`fresh`), and
+ * otherwise the reason for the rejection.
+ */
 export type ChangeResult =
   | { ok: true; confState: ConfState; fresh: ReadonlySet<bigint> }
   | { ok: false; reason: string };
 
-/** Applies a membership change of either version. */
+/** Applies a `ConfChange` or `ConfChangeV2` to a membership, and returns the new membership or the reason why the change is invalid. */
 export function changeMembership(from: ConfState, change: ConfChange | ConfChangeV2): ChangeResult {
   const v2 = asConfChangeV2(change);
   const kind = confChangeKind(v2);
@@ -26,7 +29,7 @@ export function changeMembership(from: ConfState, change: ConfChange | ConfChang
   return enterJoint(from, { changes: v2.changes, autoLeave: kind === "enter-joint-and-leave" });
 }
 
-/** Applies changes without a joint configuration. Together they may add or remove at most one voter. */
+/** Applies membership changes without entering a joint configuration. Together the changes may add or remove at most one voter. */
 export function changeSimply(from: ConfState, changes: readonly ConfChangeSingle[]): ChangeResult {
   if (isJoint(from)) return refused("can't apply simple config change in joint config");
   const draft = new MembershipDraft(from);
@@ -38,7 +41,7 @@ export function changeSimply(from: ConfState, changes: readonly ConfChangeSingle
   return accepted(draft);
 }
 
-/** Enters the joint configuration of the present voters and the voters after the changes. */
+/** Enters the joint configuration that consists of the current voters and the voters after the changes. */
 export function enterJoint(
   from: ConfState,
   { changes, autoLeave }: { changes: readonly ConfChangeSingle[]; autoLeave: boolean },
@@ -66,7 +69,7 @@ export function isJoint(confState: ConfState): boolean {
   return confState.votersOutgoing.length > 0;
 }
 
-/** Returns an unshared copy of a membership with its IDs in ascending order, or the reason why it is invalid. */
+/** Returns a copy of a membership with its IDs in ascending order, or the reason why the membership is invalid. */
 export function restoreMembership(from: ConfState): ChangeResult {
   const confState = new MembershipDraft(from).toConfState();
   const problem = contradiction(confState);
@@ -74,7 +77,10 @@ export function restoreMembership(from: ConfState): ChangeResult {
   return { ok: true, confState, fresh: new Set([...from.voters, ...from.votersOutgoing, ...from.learners]) };
 }
 
-/** Returns why a membership is invalid, if it is: a voter is also a learner, or `learnersNext` or `autoLeave` lacks outgoing voters. */
+/**
+ * Returns why a membership is invalid, or undefined if it is valid. It is invalid if a voter is also a learner, if a node in
+ * `learnersNext` is not an outgoing voter, or if `autoLeave` is set outside a joint configuration.
+ */
 function contradiction(of: ConfState): string | undefined {
   const voters = new Set([...of.voters, ...of.votersOutgoing]);
   for (const id of of.learners) if (voters.has(id)) return `${id} is a learner and a voter`;

@@ -14,7 +14,7 @@ import type {
   ConfChangeV2,
 } from "./conf-change.ts";
 
-/** Encodes a version 1 change. */
+/** Encodes a `ConfChange`, the version 1 format of a membership change. */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   const out: number[] = [];
   if (change.id !== 0n) writeField(out, 1, change.id);
@@ -24,7 +24,7 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return Uint8Array.from(out);
 }
 
-/** Encodes a version 2 change. */
+/** Encodes a `ConfChangeV2`, the membership change format that supports joint consensus. */
 export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   const out: number[] = [];
   writeField(out, 1, BigInt(change.transition));
@@ -38,7 +38,7 @@ export function encodeConfChangeV2(change: ConfChangeV2): Uint8Array {
   return Uint8Array.from(out);
 }
 
-/** Decodes a version 1 change; undefined if the bytes are invalid. The context is a view into the input. */
+/** Decodes a `ConfChange` (version 1). Returns undefined if the bytes are invalid. Its `context` is a view into the input. */
 export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   const change: ConfChange = { id: 0n, type: 0, nodeId: 0n, context: noBytes };
   const complete = readFields(bytes, (field, reader) => {
@@ -51,7 +51,10 @@ export function decodeConfChange(bytes: Uint8Array): ConfChange | undefined {
   return complete && isKnownType(change.type) ? change : undefined;
 }
 
-/** Decodes a version 2 change; undefined if the bytes are invalid. Empty input means leaving a joint configuration. */
+/**
+ * Decodes a `ConfChangeV2`. Returns undefined if the bytes are invalid. Empty input decodes to the change that leaves a joint
+ * configuration.
+ */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 | undefined {
   const change: ConfChangeV2 = { transition: 0, changes: [], context: noBytes };
   const complete = readFields(bytes, (field, reader) => {

@@ -1,5 +1,6 @@
-// Membership changes as they travel in the log. Version 1 changes one node; version 2 changes any number at once and says
-// how joint consensus is used. Version 1 is version 2 with one change. Field meanings and numbers are raftpb's.
+// Membership changes as they are stored in log entries. Version 1 (`ConfChange`) changes one node. Version 2 (`ConfChangeV2`) changes
+// any number of nodes at once, and says how joint consensus is used. A version 1 change is equivalent to a version 2 change of one
+// node. The fields have the same meanings and numbers as in raftpb.
 
 /** Kinds of changes to one node; the numbers are raftpb's. */
 export const ConfChangeType = { addNode: 0, removeNode: 1, updateNode: 2, addLearnerNode: 3 } as const;
@@ -11,26 +12,29 @@ export const ConfChangeTransition = { auto: 0, jointImplicit: 1, jointExplicit: 
 /** One of the values of `ConfChangeTransition`. */
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
 
-/** One node's part of a change; a node id of 0n is ignored when applied. */
+/** The part of a membership change that concerns one node. It is ignored if `nodeId` is 0n. */
 export interface ConfChangeSingle {
   type: ConfChangeType;
   nodeId: bigint;
 }
 
-/** A version 1 change, which affects one node. `id` and `context` are opaque application data. */
+/** A membership change in the version 1 format, which affects one node. `id` and `context` are opaque application data. */
 export interface ConfChange extends ConfChangeSingle {
   id: bigint;
   context: Uint8Array;
 }
 
-/** A version 2 change. With no changes and the automatic transition, it leaves a joint configuration. */
+/**
+ * A membership change in the version 2 format, which can affect several nodes. With no changes and the automatic transition, it
+ * leaves a joint configuration.
+ */
 export interface ConfChangeV2 {
   transition: ConfChangeTransition;
   changes: ConfChangeSingle[];
   context: Uint8Array;
 }
 
-/** Returns whether a change is of version 2. */
+/** Returns whether a membership change is a `ConfChangeV2`. */
 export function isConfChangeV2(change: ConfChange | ConfChangeV2): change is ConfChangeV2 {
   return "changes" in change;
 }
@@ -40,14 +44,14 @@ export function isWitnessChange({ type, nodeId }: ConfChangeSingle): boolean {
   return type === ConfChangeType.updateNode && nodeId === 0n;
 }
 
-/** Returns the same change in version 2. */
+/** Converts a membership change to the equivalent `ConfChangeV2`. */
 export function asConfChangeV2(change: ConfChange | ConfChangeV2): ConfChangeV2 {
   if (isConfChangeV2(change)) return change;
   const { type, nodeId, context } = change;
   return { transition: ConfChangeTransition.auto, changes: [{ type, nodeId }], context };
 }
 
-/** How a change takes effect. */
+/** How a membership change takes effect: directly, or by entering or leaving a joint configuration. */
 export type ConfChangeKind = "simple" | "enter-joint-and-leave" | "enter-joint" | "leave-joint";
 
 /** Returns how a change takes effect. A change to several nodes at once always uses a joint configuration. */

@@ -50,7 +50,7 @@ export class MembershipDraft {
     for (const id of this.#voters) this.#outgoing.add(id);
   }
 
-  /** Drops the outgoing set; nodes that waited to become learners become learners. */
+  /** Leaves the joint configuration: drops the outgoing voters, and turns the nodes in `learnersNext` into learners. */
   joinVoters(): void {
     for (const id of this.#learnersNext) this.#learners.add(id);
     this.#learnersNext.clear();

@@ -29,7 +29,7 @@ export function appendOwnEntries(raft: Raft, entries: Entry[]): boolean {
   return true;
 }
 
-/** Adds `sizeBytes` to the uncommitted size, or returns false if that exceeds the limit. Always succeeds if either size is 0. */
+/** Adds `sizeBytes` to the uncommitted size, or returns false if the sum would exceed the limit. Always succeeds if either size is 0. */
 function admitSize(raft: Raft, sizeBytes: number): boolean {
   const total = raft.uncommittedSize + sizeBytes;
   if (raft.uncommittedSize > 0 && sizeBytes > 0 && total > raft.config.maxUncommittedEntriesSize) return false;
@@ -37,7 +37,7 @@ function admitSize(raft: Raft, sizeBytes: number): boolean {
   return true;
 }
 
-/** Subtracts applied entries from the uncommitted size. That size is an underestimate, so the result is clamped at zero. */
+/** Subtracts the size of applied entries from `uncommittedSize`. That counter can be an underestimate, so the result is clamped at zero. */
 export function releaseSize(raft: Raft, sizeBytes: number): void {
   raft.uncommittedSize = Math.max(0, raft.uncommittedSize - sizeBytes);
 }

@@ -29,7 +29,7 @@ function takeRejection(raft: Raft, from: Progress, message: Message): void {
 }
 
 function takeAcknowledgement(raft: Raft, from: Progress, index: number): void {
-  // An old acknowledgement matters only for a follower being probed: it proves that the probe matched.
+  // An acknowledgement that does not advance `match` matters only in the probe state, where it proves that the probe matched.
   const provesProbe = from.match === index && from.state === ProgressState.probe;
   if (!from.maybeUpdate(index) && !provesProbe) return;
   resumeReplication(raft, from, index);
@@ -51,7 +51,7 @@ function resumeReplication(raft: Raft, from: Progress, index: number): void {
   } else if (from.state === ProgressState.replicate) {
     from.inflights.freeUpTo(index);
   } else if (from.match + 1 >= raft.log.firstIndex()) {
-    // Any snapshot from which the log can continue is enough, wherever the follower got it.
+    // The follower's log has reached the start of the leader's log, so replication can resume, whichever snapshot brought it there.
     from.becomeProbe();
     from.becomeReplicate();
   }

@@ -11,7 +11,10 @@ import { becomeFollower, becomeLeader } from "./roles.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 import { seekCastingVote } from "./witness.ts";
 
-/** Handles a message of this node's term, one without a term, or a vote for the term that it requests. */
+/**
+ * Handles a message on a candidate or pre-candidate. The message has this node's current term or no term, or it is a vote for the
+ * term that this node requests.
+ */
 export function stepCandidate(raft: Raft, message: Message): StepOutcome {
   switch (message.type) {
     case MessageType.prop:
@@ -26,7 +29,8 @@ export function stepCandidate(raft: Raft, message: Message): StepOutcome {
       if (raft.role === Role.candidate) takeVote(raft, message);
       break;
     case MessageType.preVoteResp:
-      // A candidate may still receive votes for the pre-election it has won.
+      // Count the response only as a pre-candidate: a candidate may still receive late votes for the pre-election that it has already
+      // won.
       if (raft.role === Role.preCandidate) takeVote(raft, message);
       break;
     default:
@@ -39,7 +43,8 @@ function takeVote(raft: Raft, message: Message): void {
   raft.tracker.recordVote(message.from, !message.reject);
   const result = raft.tracker.electionResult();
   if (result === VoteResult.lost) {
-    // A pre-vote response carries the requested term, which this node has not entered yet.
+    // Become a follower in this node's own term. A pre-vote response carries the requested term instead, which this node has not
+    // entered yet.
     becomeFollower(raft, raft.term, noNode);
   } else if (result === VoteResult.won && raft.role === Role.preCandidate) {
     startCampaign(raft, "election");

@@ -16,7 +16,8 @@ const transferContext = new TextEncoder().encode("CampaignTransfer");
 
 /** Starts an election if this node is eligible. */
 export function hup(raft: Raft, campaign: Campaign): void {
-  // Do not campaign again while the witness's vote is pending. That may outlast an election timeout; the application times it out.
+  // Do not campaign again while the witness's vote is pending. The vote may take longer than an election timeout, but the application
+  // applies its own timeout to it.
   if (raft.role === Role.leader || raft.witness?.awaited?.type === "vote") return;
   if (!raft.promotable) {
     raft.config.logger?.warn(`${raft.id} is unpromotable and can not campaign`);

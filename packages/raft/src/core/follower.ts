@@ -10,7 +10,7 @@ import type { Raft } from "./raft.ts";
 import { handleReadIndexResponse } from "./reads.ts";
 import type { StepOutcome } from "./step-outcome.ts";
 
-/** Handles a message of this node's term, or one without a term. */
+/** Handles a message on a follower. The message has either this node's current term or no term. */
 export function stepFollower(raft: Raft, message: Message): StepOutcome {
   switch (message.type) {
     case MessageType.app:
@@ -34,11 +34,11 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
       handleReadIndexResponse(raft, message);
       break;
     case MessageType.timeoutNow:
-      // A transfer needs no pre-vote: the leader itself requested it.
+      // A campaign for a leadership transfer skips the pre-vote, because the leader itself requested it.
       hup(raft, "transfer");
       break;
     case MessageType.forgetLeader:
-      // With lease-based reads, forgetting the leader could elect another while the old one still serves reads.
+      // Ignore the request if reads are lease-based: forgetting the leader could elect a new one while the old one still serves reads.
       if (raft.config.readOnlyOption !== ReadOnlyOption.leaseBased) raft.leader = noNode;
       break;
     default:
@@ -47,7 +47,10 @@ export function stepFollower(raft: Raft, message: Message): StepOutcome {
   return "ok";
 }
 
-/** Adds this node's term to a local read, in a field that reads do not otherwise use. A read from another node is returned unchanged. */
+/**
+ * Returns a local read request with this node's term added in `logTerm`, which reads do not otherwise use. A read from another
+ * node is returned unchanged.
+ */
 function withOwnTerm(raft: Raft, message: Message): Message {
   if (!raft.config.forwardsTermWithReads || message.from !== noNode) return message;
   const request = readdressed(message, message.to);
@@ -81,11 +84,15 @@ function takeAppend(raft: Raft, message: Message): void {
   else acknowledge(raft, message.from, last);
 }
 
-/** Throws if an append contradicts committed entries. That means a voter lost its log, which an acknowledgement would hide. */
+/**
+ * Throws if an append contradicts committed entries. Such an append means that a voter has lost its log, and acknowledging it
+ * would hide that loss.
+ */
 function requireCommittedEntries({ log }: Raft, { index, logTerm, entries }: Message): void {
   if (index > log.committed) return;
 
-  // Logs that agree at one position agree before it, so the last committed position of the message decides.
+  // Logs that agree at one position also agree before it, so it is enough to check the message's last position that this node has
+  // committed.
   const count = Math.min(entries.length, log.committed - index);
   log.requireAgreement(entries[count - 1] ?? { index, term: logTerm });
 }
@@ -97,8 +104,8 @@ function acknowledge(raft: Raft, to: bigint, index: number): void {
 }
 
 /**
- * Rejects an append with a hint of where the logs may still match: the last local index whose term the leader could
- * have at that index. Entries of higher terms are uncommitted; skipping them saves the leader one probe each.
+ * Rejects an append, with a hint of where the logs may still match: the last local entry whose term is at most the append's
+ * `logTerm`. Local entries with a higher term are uncommitted and cannot match, so skipping them saves the leader one probe each.
  */
 function rejectAppend(raft: Raft, message: Message): void {
   const from = Math.min(message.index, raft.log.lastIndex());
@@ -127,7 +134,7 @@ function restore(raft: Raft, snapshot: Snapshot): boolean {
     return false;
   }
   if (raft.log.matchesTerm(index, term)) {
-    // The log has everything up to the snapshot already; it only did not know that it is committed.
+    // The log already has every entry up to the snapshot. This node only had not learned that they are committed.
     raft.log.commitTo(index);
     return false;
   }

@@ -14,7 +14,7 @@ import type { StepOutcome } from "./step-outcome.ts";
 import { takeTransfer } from "./transfer.ts";
 import { leadsWithHalf } from "./witness-policy.ts";
 
-/** Handles a message of this node's term, or one without a term. */
+/** Handles a message on the leader. The message has either this node's current term or no term. */
 export function stepLeader(raft: Raft, message: Message): StepOutcome {
   if (message.type === MessageType.prop) {
     // Copy the entries: those in the message belong to the sender, and appending sets their term and index.

@@ -17,15 +17,15 @@ import { broadcastAppend, broadcastNewEntries, maybeCommit } from "./replication
 import { becomeFollower } from "./roles.ts";
 
 /**
- * Applies a committed change. An invalid one means that the members have diverged, which is fatal. While a snapshot
- * waits to be stored, its membership is already in effect, so changes are ignored: they predate the snapshot.
+ * Applies a committed membership change. An invalid change means that the members have diverged, which is fatal. While a snapshot
+ * waits to be stored, changes are ignored, because they predate the snapshot, whose membership is already in effect.
  */
 export function applyConfChange(raft: Raft, change: ConfChange | ConfChangeV2): ConfState {
   if (raft.log.unstable.snapshot !== undefined) return raft.tracker.confState;
   return install(raft, changeMembership(raft.tracker.confState, change));
 }
 
-/** Replaces the membership by a stored one. */
+/** Replaces the current membership with a stored one, such as that of a snapshot. */
 export function installConfState(raft: Raft, confState: ConfState): ConfState {
   raft.witness = undefined;
   return install(raft, restoreMembership(confState));
@@ -34,7 +34,8 @@ export function installConfState(raft: Raft, confState: ConfState): ConfState {
 function install(raft: Raft, result: ChangeResult): ConfState {
   if (!result.ok) fail(`membership of ${raft.id}: ${result.reason}`);
   const { confState, fresh } = result;
-  // Half of the new voters need not overlap a majority of the old voters, so the witness needs a new epoch.
+  // If the voters change, stop using the witness until it gets a new epoch: half of the new voters might not overlap a majority of the
+  // old voters.
   if (raft.witness !== undefined && !hasSameVoters(raft.tracker.confState, confState)) raft.witness = undefined;
   raft.tracker.install({ confState, fresh, lastIndex: raft.log.lastIndex() });
   const self = raft.tracker.progress(raft.id);
@@ -52,7 +53,7 @@ function hasSameVoters({ voters }: ConfState, next: ConfState): boolean {
   return !isJoint(next) && voters.length === next.voters.length && voters.every((id, i) => id === next.voters[i]);
 }
 
-/** Continues after a membership change: a smaller quorum may commit more, and new members get entries at once. */
+/** Resumes the leader's work after a membership change: a smaller quorum may commit more entries, and new members get entries at once. */
 function continueLeading(raft: Raft): void {
   if (maybeCommit(raft)) {
     releasePendingReads(raft);

@@ -1,5 +1,6 @@
-// Proposals on the leader. A membership change is accepted only when the one before it is applied, and only when it fits
-// the membership in force: otherwise an empty entry takes its place, so that the proposer sees it committed and not applied.
+// Handles proposals on the leader. A membership change is accepted only if the previous one has been applied, and if it is valid for
+// the current membership. Otherwise it is replaced by an empty entry, so the proposer sees that the entry was committed but the change
+// was not applied.
 
 import {
   asConfChangeV2,
@@ -21,7 +22,8 @@ export type ProposeResult = "accepted" | "dropped";
 
 /** Appends all proposals or none, after dropping those for which `wouldBlockHalf` is true. The log takes ownership of the entries. */
 export function proposeOnLeader(raft: Raft, proposed: Entry[]): ProposeResult {
-  // A removed leader knows no quorum for new entries, and one that transfers leadership must not grow its log any more.
+  // Drop the proposals if this leader has been removed, because it knows no quorum for new entries, or if it is transferring
+  // leadership, during which its log must not grow.
   if (raft.tracker.progress(raft.id) === undefined || raft.transferee !== noNode) return "dropped";
   const entries = raft.witness === undefined ? proposed : proposed.filter((entry) => !wouldBlockHalf(raft, entry));
   if (entries.length === 0) return "dropped";

@@ -75,7 +75,7 @@ test("paper 5.2: a node votes for the first candidate of a term, and repeats tha
   assert.deepEqual([ask(2n), ask(3n), ask(2n)], [false, true, false]);
 });
 
-test("paper 5.2: a candidate yields to a leader of its own term", () => {
+test("paper 5.2: a candidate becomes a follower when it hears from a leader of the same term", () => {
   const group = new Group({ voters: 3 });
   group.node(1).campaign();
   group.node(1).step(message(MessageType.heartbeat, { term: 2 }));
@@ -131,7 +131,7 @@ test("paper 5.3: a follower without the preceding entry rejects the append, with
   assert.deepEqual([response?.reject, response?.index, response?.rejectHint, response?.logTerm], [true, 7, 3, 1]);
 });
 
-/** Figure 7 of the paper: possible follower logs when a new leader is elected. */
+/** Figure 7 of the Raft paper: the logs that followers may have when a new leader is elected. Each number is the term of one entry. */
 const figure7 = [
   [1, 1, 4, 4, 5, 5, 6, 6],
   [1, 1, 4],
@@ -228,7 +228,7 @@ test("thesis 3.10: transferLeader() makes an up-to-date follower the leader, and
   assert.equal(group.node(2).basicStatus().role, Role.leader);
 });
 
-test("thesis 3.10: a transfer that takes longer than an election timeout is aborted", () => {
+test("thesis 3.10: a leadership transfer that takes longer than an election timeout is aborted", () => {
   const group = new Group({ voters: 3 });
   group.elect(1);
   group.cut(2);
@@ -318,7 +318,7 @@ test("with forwardsTermWithReads, a follower's read needs no heartbeat round in 
   assert.deepEqual(five!.readStates[1], [{ index: 2, context: bytes("r") }]);
 });
 
-test("a read request does not count as confirming the leader if it carries another term, or was relayed by a second follower", () => {
+test("a read request does not confirm leadership if it carries another term, or if a second follower relayed it", () => {
   const group = new Group({ voters: 3, config: { forwardsTermWithReads: true } });
   group.elect(1);
   const leader = group.node(1);
@@ -333,7 +333,7 @@ test("a read request does not count as confirming the leader if it carries anoth
     group.sent.filter(({ type }) => type === MessageType.readIndexResp),
     [],
   );
-  // A follower that forwards the request keeps the requester's term, instead of adding its own.
+  // A follower that forwards the request leaves the requester's term in `logTerm`, and does not replace it with its own term.
   group.node(3).step(message(MessageType.readIndex, { to: 3n, term: 0, entries }));
   group.settle();
   assert.equal(group.sent.findLast(({ type }) => type === MessageType.readIndex)?.logTerm, 0);

@@ -26,7 +26,7 @@ export class Raft {
 
   /** Messages that may be sent immediately. */
   messages: Message[] = [];
-  /** Messages that promise durability, and so must wait until everything before them is durable. */
+  /** Messages that acknowledge stored state, such as append and vote responses. They must wait until all earlier writes are durable. */
   messagesAfterAppend: Message[] = [];
   readStates: ReadState[] = [];
 

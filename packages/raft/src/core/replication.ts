@@ -64,12 +64,12 @@ function sendSnapshot(raft: Raft, to: Progress): boolean {
   return true;
 }
 
-/** Sends every other node what it is missing and the commit index. */
+/** Sends every other node its missing entries and the commit index. */
 export function broadcastAppend(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendAppend(raft, progress);
 }
 
-/** Sends every other node what it is missing, if anything. */
+/** Sends every other node its missing entries, if it has any. */
 export function broadcastNewEntries(raft: Raft): void {
   for (const progress of raft.tracker.all) if (progress.id !== raft.id) sendNewEntries(raft, progress);
 }
@@ -97,7 +97,7 @@ export function limitCommit(raft: Raft, limit: number | undefined): void {
   if (raft.role === Role.leader && raft.log.released > before) broadcastAppend(raft);
 }
 
-/** Advances the commit index to what a quorum has. Returns true if it moved and should be broadcast. */
+/** Advances the commit index to the highest index that a quorum has stored. Returns true if it moved and should be broadcast. */
 export function maybeCommit(raft: Raft): boolean {
   const half = raft.witness?.role === "holding" ? halfAgreedOn(raft, matchOf) : 0;
   return raft.log.maybeCommit(Math.max(raft.tracker.committedIndex(), half), raft.term);

@@ -6,10 +6,13 @@ import { noNode, Role } from "../types.ts";
 import { appendOwnEntries, newEntry } from "./append-own-entries.ts";
 import type { Raft } from "./raft.ts";
 
-/** Ticks for which a candidate waits for a majority before it asks the witness. A pre-candidate waits for half an election timeout. */
+/**
+ * Number of ticks for which a candidate waits for a majority before it asks the witness. A pre-candidate waits for half an
+ * election timeout instead.
+ */
 const majorityWaitTicks = 2;
 
-/** Becomes a follower in a term, whose leader may still be unknown. */
+/** Makes this node a follower in `term`. `leader` is `noNode` if the leader of that term is not known yet. */
 export function becomeFollower(raft: Raft, term: number, leader: bigint): void {
   raft.reset(term);
   raft.role = Role.follower;
@@ -31,7 +34,7 @@ export function becomeCandidate(raft: Raft): void {
 export function becomePreCandidate(raft: Raft): void {
   if (raft.role === Role.leader) fail(`leader ${raft.id} cannot become pre-candidate at term ${raft.term}`);
   raft.tracker.resetVotes();
-  // A repeated pre-election continues the wait, and keeps its request to the witness.
+  // Reset the witness state only in the first pre-election. A repeated one keeps the remaining wait and the pending witness request.
   if (raft.witness !== undefined && raft.role !== Role.preCandidate) {
     raft.witness.reset();
     raft.witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
@@ -51,7 +54,7 @@ export function becomeLeader(raft: Raft): void {
   if (raft.witness !== undefined) raft.witness.role = "recovering";
   self.becomeReplicate();
   self.recentActive = true;
-  // There may be an unapplied membership change in the log; assuming one is safe, and cheaper than looking for it.
+  // The log may hold an unapplied membership change. It is safe to assume that it does, and cheaper than searching the log.
   raft.pendingConfIndex = raft.log.lastIndex();
   if (!appendOwnEntries(raft, [newEntry()])) fail(`leader ${raft.id} could not append its first entry`);
   raft.config.logger?.info(`${raft.id} became leader at term ${raft.term}`);

@@ -80,7 +80,10 @@ function takeSecondLeader({ leader, term }: Raft, { from }: Message): void {
   );
 }
 
-/** Becomes a follower in a message's higher term, unless that is the requested term of a pre-vote, which no node has entered yet. */
+/**
+ * Steps down to follower in the message's higher term. Pre-vote requests and granted pre-votes are exempt, because they carry a
+ * future term that no node has entered yet.
+ */
 function takeHigherTerm(raft: Raft, message: Message): void {
   switch (message.type) {
     case MessageType.preVote:
@@ -113,7 +116,8 @@ function takeLowerTerm(raft: Raft, message: Message): void {
     refusal.reject = true;
     send(raft, refusal);
   } else if (type === MessageType.storageAppendResp) {
-    // Ignore the entries: they may have been replaced while the write was in flight. A later response covers them.
+    // Ignore the entries of a response from an earlier term, because they may have been replaced while the write was in flight. A
+    // later response covers them.
     takeSnapshotDone(raft, message);
   }
 }

@@ -1,10 +1,15 @@
-// A node's state for the witness, without logic. It is not durable, so a restarted node must query the witness again.
+// A node's state concerning the witness. This file has no logic. The state is not durable, so a restarted node must query the witness
+// again.
 
 import type { WitnessRequest } from "../witness-record.ts";
 
 /**
- * A leader's use of the witness. `holding`: half of the voters are a quorum. `released`: the record is known to be free, so any half
- * can take over. `recovering`: a majority is required, but the record may be held. Every other node has `none`.
+ * A node's role with respect to the witness.
+ *
+ * - `holding`: the leader holds the witness, so half of the voters are a quorum.
+ * - `released`: the record is known to be free, so any half of the voters can take over.
+ * - `recovering`: the leader needs a majority, but the record may still be held.
+ * - `none`: the node is not the leader.
  */
 export type WitnessRole = "none" | "holding" | "recovering" | "released";
 
@@ -18,23 +23,23 @@ export class WitnessState {
   awaited: WitnessRequest | undefined;
   /** The witness request that the next Ready hands to the application, if any. */
   unsent: WitnessRequest | undefined;
-  /** Ticks until a request may be sent. */
+  /** Number of ticks left until the next witness request may be sent. */
   waitTicks = 0;
   isPreVoteGranted = false;
   /**
-   * The voters after an unapplied membership change. A quorum that uses the witness must also include a majority of them.
-   * `unchanged`: there is no such requirement. `blocked`: the witness cannot be used in any quorum.
+   * The voters that the group will have after its unapplied membership change. A quorum that uses the witness must also include a
+   * majority of them. `unchanged`: there is no such requirement. `blocked`: the witness cannot be used in any quorum.
    */
   nextVoters: readonly bigint[] | "unchanged" | "blocked" = "blocked";
 
   /** An index that was durable on the leader `lagTicks` ago, and that a majority has not acknowledged since. */
   lagIndex = 0;
   lagTicks = 0;
-  /** Consecutive ticks in which a majority kept up. */
+  /** Number of consecutive ticks in which a majority of the voters kept up with the leader. */
   healthyTicks = 0;
   /** Consecutive ticks in which the leader needed the witness and did not hold it. */
   stalledTicks = 0;
-  /** The voters that have announced their shutdown, with the ticks until each announcement expires. */
+  /** Map from each voter that has announced its shutdown to the number of ticks until the announcement expires. */
   readonly departing = new Map<bigint, number>();
 
   constructor(epoch: number) {

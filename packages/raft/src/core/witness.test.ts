@@ -1,4 +1,4 @@
-// Tests the witness in each kind of failure. The model and the simulations check safety under all interleavings.
+// Tests the witness under each kind of failure. Safety under all interleavings is checked elsewhere, by the model and the simulations.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";
@@ -39,7 +39,7 @@ function reads(group: Group, id: number): boolean {
   return group.readStates[id - 1]!.length > before;
 }
 
-/** Ticks only the given nodes; the others are paused. */
+/** Ticks each of the given nodes 50 times. The other nodes get no ticks. */
 function tickOnly(group: Group, ...ids: number[]): void {
   for (let i = 0; i < 50; i++) {
     for (const id of ids) group.node(id).tick();
@@ -109,7 +109,7 @@ test("a follower is elected with the witness's vote, and the isolated old leader
   assert.notEqual(group.node(1).basicStatus().role, Role.leader);
 });
 
-test("a node that missed commits is not elected, and does not raise its term", () => {
+test("a node that missed entries committed with the witness is not elected, and does not raise its term", () => {
   const group = witnessed(2);
   group.cut(2);
   tickOnly(group, 1);
@@ -119,7 +119,7 @@ test("a node that missed commits is not elected, and does not raise its term", (
   assert.deepEqual([role, term], [Role.preCandidate, 2]);
 });
 
-test("while the witness is down, a majority keeps committing, but half of the voters have no leader until it is back", () => {
+test("while the witness is down, a majority keeps committing, but half of the voters alone have no leader until the witness is back", () => {
   const group = witnessed(2);
   group.isWitnessUp = false;
   group.tickAll(50);
@@ -180,11 +180,11 @@ test("a leader that was just elected with the witness's vote drops a membership 
   assert.ok(commits(group, 2));
 });
 
-test("a candidate with an uncommitted promotion in its log also needs the learner's vote, and then commits the promotion", () => {
+test("a candidate with a learner's uncommitted promotion in its log also needs that learner's vote, and then commits the promotion", () => {
   const group = witnessed(2, 1);
   group.node(1).proposeConfChange(change("addNode", 3));
   group.work(group.node(1));
-  // Node 2 stores the change, and node 1 fails before it learns of that.
+  // Node 2 stores the change, and node 1 is cut off before it receives the acknowledgement.
   group.cut(1, 3);
   group.node(2).step(group.sent.findLast(({ to }) => to === 2n)!);
   tickOnly(group, 2);
@@ -195,7 +195,7 @@ test("a candidate with an uncommitted promotion in its log also needs the learne
   assert.equal(group.applied[1]!.filter(({ type }) => type !== 0).length, 1);
 });
 
-test("a candidate queries the witness once per term, so that it keeps campaigning", () => {
+test("a candidate sends the witness at most one request per term, so that it keeps campaigning while the witness is down", () => {
   const group = new Group({ voters: 2 });
   group.node(1).setWitness(1);
   group.isWitnessUp = false;
@@ -214,13 +214,14 @@ test("a group with an odd number of voters never contacts its witness", () => {
   assert.deepEqual(group.witnessRequests, []);
 });
 
-test("a leader that cannot release the witness, because another node has won it in the same term, makes way for a new term", () => {
+test("a leader steps down if it cannot release the witness because another node has won it in the same term, and a new term begins", () => {
   const group = witnessed(2);
   group.cut(2);
   tickOnly(group, 1);
   const { term } = group.node(1).basicStatus();
 
-  // Only a voter with a reverted disk can cause this: it votes twice in one term.
+  // Simulate node 2 winning the witness in the same term. That can happen only if a voter's disk was rolled back, so that it votes
+  // twice in one term.
   const rival = { type: "hold", from: 2n, epoch: 1, term, sequence: 1, supporters: [] } as const;
   group.witness = stepWitness(noBytes, rival)!;
   group.cut();

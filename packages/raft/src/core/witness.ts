@@ -1,8 +1,10 @@
-// Requests to the witness and their responses (ADR 0030). A candidate with exactly half of the votes asks for the casting vote. A leader
-// that has lost its majority holds the witness, commits with a half, and releases the witness when a majority has caught up.
+// Sends requests to the witness, and handles its responses (ADR 0030). A candidate with exactly half of the votes asks the witness for
+// the tie-breaking vote. A leader that has lost its majority holds the witness, commits with half of the voters, and releases the
+// witness when a majority has caught up.
 //
-// Invariants: a node writes the record only when its term and log are durable. A leader counts a half only between the grant of a vote or
-// hold and its decision to release, and it releases only when a majority has every committed entry.
+// Invariants: a node writes the witness record only when its term and log are durable. A leader treats half of the voters as a quorum
+// only between the grant of its vote or hold request and its decision to release. It releases only when a majority has every committed
+// entry.
 
 import { fail } from "../invariant.ts";
 import { noNode, Role } from "../types.ts";
@@ -39,7 +41,7 @@ export function tickWitness(raft: Raft, witness: WitnessState): void {
   else if (raft.role !== Role.follower) seekCastingVote(raft);
 }
 
-/** Continues an undecided election with the witness, once half of the voters have voted for this node. */
+/** Asks the witness to break the tie in an undecided election, once half of the voters have voted for this node. */
 export function seekCastingVote(raft: Raft): void {
   const { witness, tracker } = raft;
   // The node's own vote is counted once it is durable.
@@ -63,12 +65,16 @@ export function takeWitnessResponse(raft: Raft, sent: WitnessRequest, record: Wi
     raft.config.logger?.warn(`${raft.id} stepped down at term ${raft.term}: the witness is at term ${record.term}`);
     becomeFollower(raft, raft.term, noNode);
   } else if (sent.type === "vote") {
-    // A candidate asks once per term. It does not campaign while it waits, so retries could keep it from ever asking the voters again.
+    // A candidate asks the witness only once per term. It cannot campaign while it waits for the witness, so endless retries could
+    // keep it from ever asking the voters again.
     witness.waitTicks = Number.POSITIVE_INFINITY;
   } else witness.waitTicks = Math.ceil(raft.config.electionTick / 2);
 }
 
-/** Returns whether another node has won the witness in the leader's term or later, so that only a leader of a new term can release it. */
+/**
+ * Returns whether a `release` request can never succeed, because another node has written the witness record in the request's term
+ * or later. Only a leader of a new term can then release the witness.
+ */
 function blocksRelease(record: WitnessRecord, { type, from, epoch, term }: WitnessRequest): boolean {
   return type === "release" && record.epoch === epoch && record.term >= term && record.writer !== from;
 }
@@ -80,7 +86,7 @@ export function takeAppliedChange(raft: Raft): void {
   useHalf(raft);
 }
 
-/** Commits the entries and confirms the reads that waited for a larger quorum. */
+/** Commits the entries and confirms the reads that were waiting for more acknowledgements. Call it when the required quorum has shrunk. */
 function useHalf(raft: Raft): void {
   if (maybeCommit(raft)) broadcastAppend(raft);
   releasePendingReads(raft);
@@ -117,7 +123,8 @@ function tickLeader(raft: Raft, witness: WitnessState): void {
   const { log, tracker, config } = raft;
   observeFollowers(raft, witness);
   if (witness.role === "holding" && witness.healthyTicks >= config.electionTick) witness.role = "recovering";
-  // Wait until an entry of this term is durable: others' votes can elect a node whose own term and log are not durable yet.
+  // Send no witness request until an entry of this term is durable here. The other nodes' votes can elect a node whose own term and
+  // log are not durable yet.
   if (witness.waitTicks > 0 || !log.matchesTerm(tracker.progress(raft.id)?.match ?? 0, raft.term)) return;
   if (witness.stalledTicks > 0 || needsHoldForDeparture(raft, witness)) {
     if (witness.awaited?.type === "hold" || !isHalfHealthy(raft, witness)) return;

@@ -31,7 +31,7 @@ test("an append that would leave a gap in the log throws", () => {
   assert.throws(() => storageOf(entry(1, 1)).append([entry(3, 1)]), /log ends at 1, append starts at 3/);
 });
 
-test("a compacted log remembers the term before its first entry", () => {
+test("after a compaction, MemoryStorage still returns the term of the entry before its first one", () => {
   const storage = storageOf(entry(1, 1), entry(2, 2), entry(3, 2));
   assert.equal(storage.compact(2), "ok");
   assert.equal(storage.compact(2), "compacted");

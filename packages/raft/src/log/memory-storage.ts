@@ -56,7 +56,10 @@ export class MemoryStorage implements Storage {
     this.#hardState = state;
   }
 
-  /** Adds entries, replacing whatever the log holds from the first of them on. Entries already compacted are skipped. */
+  /**
+   * Appends entries, replacing any stored entries from the index of the first new entry on. Entries that are already compacted are
+   * skipped.
+   */
   append(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
@@ -72,7 +75,7 @@ export class MemoryStorage implements Storage {
     for (let i = skipped; i < entries.length; i++) this.#entries.push(entries[i]!);
   }
 
-  /** Replaces everything by a snapshot. A snapshot of index 0 sets the membership of a new node. */
+  /** Replaces the entire log with a snapshot. A snapshot at index 0 sets the membership of a new node. */
   applySnapshot(snapshot: Snapshot): "ok" | "out-of-date" {
     const current = this.#snapshot.metadata.index;
     if (current !== 0 && current >= snapshot.metadata.index) return "out-of-date";
@@ -81,7 +84,7 @@ export class MemoryStorage implements Storage {
     return "ok";
   }
 
-  /** Stores a snapshot of the application's state at an applied index. Without a membership, it keeps the previous one. */
+  /** Stores a snapshot of the application's state at an applied index. If `confState` is omitted, the previous snapshot's is kept. */
   createSnapshot(
     index: number,
     { confState, data }: { confState?: ConfState | undefined; data: Uint8Array },

@@ -40,7 +40,10 @@ export class RaftLog {
     this.committed = compacted;
   }
 
-  /** The commit index up to which entries may be applied, and that a leader sends to its followers. */
+  /**
+   * The commit index, capped at `commitLimit`. Entries may be applied up to this index, and a leader sends it to its followers as
+   * its commit index.
+   */
   get released(): number {
     return this.commitLimit === undefined ? this.committed : Math.min(this.committed, this.commitLimit);
   }
@@ -78,7 +81,10 @@ export class RaftLog {
     return their.term > ourTerm || (their.term === ourTerm && their.index >= this.lastIndex());
   }
 
-  /** Appends a leader's entries if the preceding entry matches; returns the last index they reach, or undefined on a mismatch. */
+  /**
+   * Appends a leader's entries if the preceding entry matches this log. Returns the last index that the request covers, or
+   * undefined on a mismatch.
+   */
   maybeAppend(request: AppendRequest): number | undefined {
     const { prevIndex, prevTerm, entries } = request;
     if (!this.matchesTerm(prevIndex, prevTerm)) return undefined;
@@ -98,11 +104,12 @@ export class RaftLog {
     return last;
   }
 
-  /** Takes a position in the current leader's log, and throws `LogMismatchError` if it contradicts what this node has committed. */
+  /** Throws `LogMismatchError` if the given position in the current leader's log contradicts an entry that this node has committed. */
   requireAgreement({ index, term }: LogPosition): void {
     if (index > this.committed) return;
 
-    // Terms never fall along a log, so the last compacted entry bounds the terms of those before it.
+    // Terms never decrease along a log, so the term of the last compacted entry is an upper bound for the terms of all earlier
+    // entries.
     const knownIndex = Math.max(index, this.firstIndex() - 1);
     const known = this.term(knownIndex);
     if (typeof known !== "number" || (knownIndex === index ? term === known : term <= known)) return;
@@ -142,7 +149,10 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Commits an index if its entry has the given term. Only entries of the current term commit by counting (Raft paper, 5.4.2). */
+  /**
+   * Commits `index` if its entry has the given term, and returns whether it did. A leader commits by counting replicas only for
+   * entries of its current term (Raft paper, 5.4.2).
+   */
   maybeCommit(index: number, term: number): boolean {
     if (term === 0 || index <= this.committed || !this.matchesTerm(index, term)) return false;
     this.commitTo(index);
@@ -173,13 +183,13 @@ export class RaftLog {
     this.cursor.accept(last, { sizeBytes, more: last < this.#lastAppliable(allowUnstable) });
   }
 
-  /** Whether committed entries can be handed out; not while a snapshot is to be applied first. */
+  /** Returns whether there are committed entries to give to the application. Returns false while a snapshot must be applied first. */
   hasNextCommitted(allowUnstable: boolean): boolean {
     if (this.cursor.paused || this.unstable.snapshot !== undefined) return false;
     return this.cursor.applying < this.#lastAppliable(allowUnstable);
   }
 
-  /** The committed entries to hand out next; empty when there are none. */
+  /** Returns the next committed entries for the application to apply, or an empty array if there are none. */
   nextCommitted(allowUnstable: boolean): Entry[] {
     if (!this.hasNextCommitted(allowUnstable)) return [];
     const lo = this.cursor.applying + 1;
@@ -216,7 +226,8 @@ export class RaftLog {
     const room = maxSizeBytes - entriesSize(stable);
     if (room <= 0) return stable;
     const more = this.#unstableSlice(offset, hi, room);
-    // A slice always includes its first entry, even one over the limit. Here that exception must not apply.
+    // `#unstableSlice` always includes its first entry, even if that entry exceeds the limit. Drop such an entry, because the result
+    // already has the stable entries.
     if (more.length === 1 && entriesSize(more) > room) return stable;
     return stable.concat(more);
   }

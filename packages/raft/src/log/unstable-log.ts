@@ -1,8 +1,9 @@
-// The part of the log that is not known to be durable: new entries and perhaps a snapshot. They stay here while they are
-// being written, so that the log as a whole never has a gap, and leave when the write is confirmed.
-// `entries[i]` has index `offset + i`. Entries below `offsetInProgress` have been handed out for writing. `offset` may lie
-// below the end of the storage: then the next write truncates the storage first.
-// Arrays handed out are never modified afterwards.
+// The part of the log that is not known to be durable: new entries and perhaps a snapshot. They stay here while they are being
+// written, so that the log as a whole never has a gap, and are removed when the write is confirmed.
+//
+// `entries[i]` has index `offset + i`. Entries below `offsetInProgress` have been given to the application for writing. If `offset` is
+// below the end of the storage, the next write truncates the storage first. An array that was returned to a caller is never modified
+// afterwards.
 
 import { fail } from "../invariant.ts";
 import type { Entry, Snapshot } from "../types.ts";
@@ -20,7 +21,7 @@ export class UnstableLog {
     this.offsetInProgress = offset;
   }
 
-  /** The last index in the unstable log; 0 if it is empty and the storage must be asked. */
+  /** Returns the last index in the unstable log, or 0 if the unstable log is empty, in which case the caller must ask the storage. */
   lastIndex(): number {
     if (this.entries.length > 0) return this.offset + this.entries.length - 1;
     return this.snapshot === undefined ? 0 : this.snapshot.metadata.index;
@@ -33,28 +34,31 @@ export class UnstableLog {
     return undefined;
   }
 
-  /** True when there are entries that have not been handed out for writing. */
+  /** True if there are entries that have not yet been given to the application for writing. */
   get hasNextEntries(): boolean {
     return this.offset + this.entries.length > this.offsetInProgress;
   }
 
-  /** The entries that have not been handed out for writing. */
+  /** Returns the unstable entries that have not yet been given to the application for writing. */
   nextEntries(): Entry[] {
     return this.entries.slice(this.offsetInProgress - this.offset);
   }
 
-  /** The snapshot, unless it has been handed out for writing. */
+  /** Returns the unstable snapshot, or undefined if there is none or it is already being written. */
   nextSnapshot(): Snapshot | undefined {
     return this.snapshotInProgress ? undefined : this.snapshot;
   }
 
-  /** Marks everything as handed out for writing. */
+  /** Marks all unstable entries and the snapshot as being written. */
   acceptInProgress(): void {
     this.offsetInProgress = Math.max(this.offsetInProgress, this.offset + this.entries.length);
     if (this.snapshot !== undefined) this.snapshotInProgress = true;
   }
 
-  /** Releases the entries up to a durable one. Does nothing if that entry has been replaced in the meantime. */
+  /**
+   * Drops the entries up to `index` from memory, because they are durable. Does nothing if the entry at `index` has since been
+   * replaced.
+   */
   stableTo(index: number, term: number): void {
     if (index < this.offset || this.term(index) !== term) return;
     this.entries = this.entries.slice(index + 1 - this.offset);
@@ -62,7 +66,7 @@ export class UnstableLog {
     this.offsetInProgress = Math.max(this.offsetInProgress, this.offset);
   }
 
-  /** Releases a snapshot that the storage now holds. */
+  /** Drops the unstable snapshot from memory, once the storage holds the snapshot at `index`. */
   stableSnapshotTo(index: number): void {
     if (this.snapshot === undefined || this.snapshot.metadata.index !== index) return;
     this.snapshot = undefined;

@@ -1,4 +1,4 @@
-// Quorum arithmetic: what a majority, or two majorities at once, have agreed on.
+// Quorum arithmetic: computes the commit index and the result of a vote, for a single majority or for a joint configuration.
 export {
   committedIndex,
   jointCommittedIndex,

@@ -48,7 +48,7 @@ function enumeratedResult({ voters, granted, rejected }: Tally): VoteResult {
   return outcomes.some(Boolean) ? VoteResult.pending : VoteResult.lost;
 }
 
-test("a vote is decided when the outstanding votes cannot change it", () => {
+test("voteResult() reports won or lost only when the outstanding votes cannot change the outcome", () => {
   fc.assert(fc.property(tally, (of) => assert.equal(voteResult(of), enumeratedResult(of))));
 });
 

@@ -30,7 +30,7 @@ function insertDescending(value: number, count: number): void {
   scratch[at] = value;
 }
 
-/** The granted and rejected votes in a set of voters. The others have not voted. */
+/** The number of voters in a set, and how many of them have granted and rejected a vote. The rest have not voted. */
 export interface Tally {
   voters: number;
   granted: number;

@@ -1,17 +1,17 @@
 /** Pinned seeds for tests that need a random schedule in which something rare happens, such as the detection of a deliberate bug. */
 
-/** A seed that is known to show an effect, and how to look for that effect. */
+/** A random seed that is known to trigger a certain behaviour in a test, and the way to check for that behaviour. */
 export interface PinnedSeed {
   readonly seed: number;
-  /** The highest seed to try if `seed` no longer shows the effect. */
+  /** The highest seed to try if `seed` no longer triggers the expected behaviour. */
   readonly seedsMax: number;
-  /** Runs the schedule of a seed, and returns whether the effect occurred. */
+  /** Runs the simulation with a seed, and returns whether the expected behaviour occurred. */
   shows(seed: number): boolean | Promise<boolean>;
 }
 
 /**
- * Runs the pinned seed. If a change of the code has made it stale, searches from seed 1 and prints the new pin as a diagnostic of
- * the test. Rejects if no seed shows the effect.
+ * Runs the pinned seed. If a code change has made that seed stop showing the effect, searches for another one from seed 1 on, and
+ * prints it as a test diagnostic. Rejects if no seed shows the effect.
  */
 export async function checkPinnedSeed(
   test: { readonly name: string; diagnostic(message: string): void },

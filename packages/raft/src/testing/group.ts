@@ -19,13 +19,13 @@ export interface GroupOptions {
 export class Group {
   readonly nodes: RawNode[] = [];
   readonly storages: MemoryStorage[] = [];
-  /** Everything that was applied by each node. */
+  /** For each node, all entries that it has applied. */
   readonly applied: Entry[][] = [];
-  /** The reads that were served on each node. */
+  /** For each node, the read states that its Readys have returned. */
   readonly readStates: ReadState[][] = [];
-  /** Everything that was sent, in order. */
+  /** Every message that the nodes have sent, in order. */
   readonly sent: Message[] = [];
-  /** The stored payload of the witness, and every request to it. */
+  /** The encoded record that the witness stores. `witnessRequests` lists every request that was sent to the witness. */
   witness = noBytes;
   readonly witnessRequests: WitnessRequest[] = [];
   isWitnessUp = true;
@@ -69,7 +69,7 @@ export class Group {
     this.#cut = new Set(ids.map(BigInt));
   }
 
-  /** Cuts the links between these nodes and the others, but not those among them. */
+  /** Partitions the network: cuts the links between the nodes in `ids` and all other nodes, but not the links among `ids`. */
   split(...ids: number[]): void {
     this.#side = new Set(ids.map(BigInt));
   }

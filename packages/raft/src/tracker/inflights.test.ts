@@ -1,4 +1,4 @@
-// Compares the window of unacknowledged messages with a plain array.
+// Tests `Inflights`, the window of unacknowledged messages, against a model that is a plain array.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

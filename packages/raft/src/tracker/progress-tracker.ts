@@ -1,19 +1,19 @@
-// Everything a node knows about the other nodes: the membership in force, one progress per tracked node, and the votes of
-// the current election. The progress of voters is also kept as plain arrays per voter set, so that the commit index is
-// computed without looking ids up. Invariant: exactly the voters of both sets and the learners are tracked.
+// Everything that a node knows about the other nodes: the current membership, one `Progress` per tracked node, and the votes of the
+// current election. The voters' `Progress` objects are also kept in a plain array per voter set, so that computing the commit index
+// needs no lookups by ID. Invariant: the tracked nodes are exactly the incoming voters, the outgoing voters and the learners.
 
 import { isJoint } from "../conf-change/index.ts";
 import { jointCommittedIndex, jointVoteResult, VoteResult, voteResult } from "../quorum/index.ts";
 import { type ConfState, emptyConfState } from "../types.ts";
 import { Progress } from "./progress.ts";
 
-/** The limits every progress is created with. */
+/** The limits on in-flight appends with which each `Progress` is created. */
 export interface InflightLimits {
   maxInflightMsgs: number;
   maxInflightBytes: number;
 }
 
-/** A membership configuration to install. */
+/** A membership configuration to install in the `ProgressTracker`. */
 export interface Installation {
   confState: ConfState;
   /** Nodes whose progress is reset even if they are already tracked. */
@@ -42,7 +42,7 @@ export class ProgressTracker {
     return this.#confState;
   }
 
-  /** Every tracked node in the order of ids. */
+  /** The `Progress` of every tracked node, sorted by node ID. */
   get all(): readonly Progress[] {
     return this.#all;
   }

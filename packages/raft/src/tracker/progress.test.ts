@@ -52,7 +52,7 @@ test("maybeDecrease() ignores a stale rejection, in both the probe and the repli
   assert.equal(replicating.maybeDecrease(5, 4), false);
 });
 
-test("after a snapshot the follower is probed from the index after it", () => {
+test("after a snapshot is sent, Progress probes the follower from the index that follows the snapshot", () => {
   const progress = progressAt(3, 5);
   progress.becomeSnapshot(8);
   assert.equal(progress.paused, true);

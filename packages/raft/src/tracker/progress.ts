@@ -12,7 +12,7 @@ export const ProgressState = { probe: "probe", replicate: "replicate", snapshot:
 /** One of the values of `ProgressState`. */
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
-/** Values that a new progress starts from. */
+/** The initial values and limits of a new `Progress`. */
 export interface ProgressStart {
   id: bigint;
   next: number;
@@ -27,7 +27,10 @@ export class Progress {
   readonly id: bigint;
   match = 0;
   next: number;
-  /** The highest commit index sent to the follower. It is lowered when a probe or rejection suggests that it was lost. */
+  /**
+   * The highest commit index sent to the follower. It is lowered when a probe or a rejection suggests that the message with that
+   * index was lost.
+   */
   sentCommit = 0;
   state: ProgressState = ProgressState.probe;
   /** Index of the snapshot in flight, 0 when there is none. */
@@ -36,7 +39,10 @@ export class Progress {
   recentActive: boolean;
   /** Ticks since the follower last responded; counted only with a witness. */
   silentTicks = 0;
-  /** Whether appends wait for a heartbeat response. */
+  /**
+   * Whether appends to this follower are paused. They resume after a heartbeat response, or an append response that changes the
+   * progress.
+   */
   appendsPaused = false;
   readonly inflights: Inflights;
   isLearner: boolean;
@@ -101,7 +107,10 @@ export class Progress {
     }
   }
 
-  /** Whether sending this commit index can advance the follower's: `sentCommit` is below both it and the last entry sent. */
+  /**
+   * Returns whether sending the commit index `index` can advance the follower's commit index. That is the case if `sentCommit` is
+   * below both `index` and the last entry sent.
+   */
   canBumpCommit(index: number): boolean {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
   }
@@ -115,7 +124,10 @@ export class Progress {
     return true;
   }
 
-  /** Handles a rejection of the append at `rejected`; false if the rejection is stale. `hint` is the highest index worth probing. */
+  /**
+   * Handles a rejection of the append at index `rejected` by lowering `next`. `hint` is the highest index worth probing. Returns
+   * false if the rejection is stale.
+   */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === ProgressState.replicate) {
       if (rejected <= this.match) return false;

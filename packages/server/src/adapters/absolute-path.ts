@@ -1,4 +1,4 @@
-/** Makes the paths of the configuration usable from another working directory. */
+/** Converts the paths in the configuration to absolute paths, so that they work from another working directory. */
 import { resolve } from "node:path";
 
 /** Returns a path resolved against this process's working directory; empty if the path is not set. */

@@ -8,7 +8,7 @@ import { Dialog, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
 import { PreviewList } from "./preview-list.tsx";
 import { readRecords } from "./read-records.ts";
 
-/** Reads the prefix at the current revision, and downloads it when the user confirms. */
+/** Reads the keys with a prefix at the current revision, and downloads them as a file when the user confirms. */
 export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString; readonly onClose: () => void }) {
   const { connection } = useApp();
   const { value: read, error } = useRequest((signal) => readRecords(connection, { ...prefixRange(prefix), signal }));

@@ -1,4 +1,4 @@
-/** Imports a file in any format of `etcdctl import`, after showing each change. */
+/** The dialog that imports a file in any format that `etcdctl import` accepts. It shows each change before it is made. */
 import { actionOf, type KeyChange } from "@etcd-ts/data";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { explain } from "../../api/index.ts";

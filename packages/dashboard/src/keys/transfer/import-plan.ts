@@ -53,7 +53,10 @@ export async function planFile(connection: Connection, options: ImportOptions): 
   return { changes, skipped, unchangedCount, warnings, isAtomic: firstBatch.done === true || firstBatch.value.isOnly };
 }
 
-/** Writes the changes, and stops before a batch with a key that has changed since the plan. The error has the number written. */
+/**
+ * Writes the planned changes in batches. Stops before a batch in which a key has changed since the plan was made. The error
+ * reports how many keys were written.
+ */
 export async function writePlan(
   connection: Connection,
   { changes, signal }: { readonly changes: readonly KeyChange[]; readonly signal: AbortSignal },

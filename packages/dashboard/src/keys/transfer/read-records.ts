@@ -14,7 +14,7 @@ const recordOverheadBytes = 256;
 export class TransferError extends Error {
   override readonly name = "TransferError";
 
-  /** Returns the sentence without the error's name. */
+  /** Returns the message alone, without the error's name as a prefix. */
   override toString(): string {
     return this.message;
   }
@@ -27,7 +27,7 @@ export function checkSize(bytes: number): void {
   throw new TransferError(`The dashboard handles up to ${limit}. Choose a longer prefix, or use etcdctl.`);
 }
 
-/** Returns the keys from `key` to before `rangeEnd`. The read is linearizable, so a member that lags returns no old data. */
+/** Returns the records with keys in [`key`, `rangeEnd`). The read is linearizable, so a lagging member cannot return stale data. */
 export async function readRecords(
   connection: Connection,
   {

@@ -16,7 +16,7 @@ export class SafetyViolation extends Error {
 interface Applied {
   fingerprint: string;
   term: number;
-  /** Lowest term in which any node was seen applying it; it was committed in this term or before. */
+  /** The lowest term in which any node was seen to apply this entry. The entry was committed in that term or earlier. */
   seenInTerm: number;
 }
 
@@ -83,7 +83,10 @@ export class SafetyChecker {
       throw new SafetyViolation(`linearizable reads: ${name} sees ${index}, ${atLeast} was applied before`);
   }
 
-  /** Checks leader completeness: once the first entry of a leader's own term is on its disk, so are all earlier entries. */
+  /**
+   * Checks leader completeness: once the first entry of a leader's own term is on its disk, every entry that was committed in an
+   * earlier term must be there too.
+   */
   #checkComplete(first: Entry, storage: MemoryStorage): void {
     if (this.#completeTerms.has(first.term)) return;
     this.#completeTerms.add(first.term);

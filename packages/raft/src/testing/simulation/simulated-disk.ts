@@ -1,10 +1,10 @@
-// A disk that loses unsynced writes in a crash. Writes are ordered, so syncing one makes all earlier ones durable. A
-// mutation breaks a guarantee that Raft relies on, which the checker must detect.
+// A simulated disk that loses unsynced writes in a crash. Writes are ordered, so syncing one makes all earlier ones durable. A
+// `Mutation` deliberately breaks a guarantee that Raft relies on, and the safety checker must detect the consequences.
 
 import { MemoryStorage, type StorageError } from "../../log/index.ts";
 import { type ConfState, type Entry, type HardState, noBytes, type Snapshot } from "../../types.ts";
 
-/** Deliberate bugs in a disk or in its user. */
+/** The deliberate bugs that a simulation can inject into a disk, or into the code that uses the disk. */
 export type Mutation = "none" | "forget-vote" | "forget-term" | "forget-entries" | "roll-back-witness";
 
 /** One batch of writes in flight. */
@@ -26,7 +26,10 @@ export interface AppliedState {
   confState: ConfState;
 }
 
-/** A log whose snapshot is taken from the state machine on request, limited to the entries in the log. */
+/**
+ * A log storage that creates its snapshot from the state machine on request. No snapshot is available while the applied index is
+ * outside the log.
+ */
 class LiveStorage extends MemoryStorage {
   state: (() => AppliedState) | undefined;
 

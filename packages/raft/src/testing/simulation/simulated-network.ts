@@ -48,7 +48,7 @@ export class SimulatedNetwork {
     return message;
   }
 
-  /** Loses one message in flight. */
+  /** Drops one randomly chosen message that is in flight. */
   lose(): void {
     if (this.#queue.length === 0) return;
     for (const message of this.#queue.splice(this.#random.below(this.#queue.length), 1)) this.#onLost(message);

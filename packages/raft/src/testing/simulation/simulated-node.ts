@@ -22,7 +22,7 @@ export interface Surroundings {
   witness: SimulatedWitness | undefined;
 }
 
-/** One node, running or crashed. */
+/** One simulated Raft node, which is either running or crashed. */
 export class SimulatedNode {
   readonly id: bigint;
   readonly #around: Surroundings;
@@ -50,7 +50,7 @@ export class SimulatedNode {
     return this.running && this.#raw.basicStatus().role === Role.leader;
   }
 
-  /** The index that the state machine has reached. */
+  /** The index of the last entry that the state machine has applied. */
   get applied(): number {
     return this.#applied;
   }
@@ -194,7 +194,7 @@ export class SimulatedNode {
   #apply(entries: readonly Entry[]): void {
     const { term } = this.#raw.basicStatus();
     for (const entry of entries) {
-      // A snapshot may have overtaken entries that were handed out before it.
+      // Skip entries that a snapshot, installed after they were queued, already covers.
       if (entry.index <= this.#applied) continue;
       this.#around.checker.applies(this.id, entry, term);
       this.#applied = entry.index;

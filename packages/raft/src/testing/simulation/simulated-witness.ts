@@ -1,5 +1,5 @@
-// The witnesses of one simulated group, and the setting that its application replicates. Requests and responses are lost, delayed
-// and reordered, and a request may take effect after it was reported as failed.
+// The witnesses of one simulated group, and the witness configuration that the group's application replicates. Requests and responses
+// may be lost, delayed and reordered, and a request may take effect after it was reported as failed.
 
 import { type ConfChange, ConfChangeType } from "../../conf-change/index.ts";
 import type { RawNode } from "../../raw-node.ts";
@@ -24,7 +24,7 @@ interface Call {
   payload?: Uint8Array;
 }
 
-/** Stores the records, and carries requests to them. */
+/** A simulated witness. It stores the witness records, and delivers the nodes' requests to them. */
 export class SimulatedWitness {
   readonly #random: SeededRandom;
   readonly #rollsBack: boolean;
@@ -34,7 +34,7 @@ export class SimulatedWitness {
   /** Number of `vote` and `hold` requests that were granted. */
   holds = 0;
 
-  /** If `rollsBack` is true, the store loses some of the writes that it acknowledges. */
+  /** Creates the witness. If `rollsBack` is true, its object store loses some of the writes that it acknowledges. */
   constructor(random: SeededRandom, rollsBack: boolean) {
     this.#random = random;
     this.#rollsBack = rollsBack;
@@ -44,14 +44,14 @@ export class SimulatedWitness {
     return this.#calls.length === 0;
   }
 
-  /** Returns a change of the witness to propose. */
+  /** Returns a random witness change (resume, replace or remove) to propose. */
   drawChange(): ConfChange {
     const { resume, replace, remove } = operations;
     const context = Uint8Array.of(this.#random.pick([resume, resume, resume, replace, remove]));
     return { id: 0n, type: ConfChangeType.updateNode, nodeId: 0n, context };
   }
 
-  /** Returns the epoch after the entry at an index. */
+  /** Returns the witness epoch that is in effect after the entry at `index` is applied. */
   epochAt(index: number): number {
     return this.#settings.findLast((setting) => setting.index <= index)?.epoch ?? 0;
   }
@@ -71,7 +71,10 @@ export class SimulatedWitness {
     this.#calls.push({ node, request });
   }
 
-  /** Advances one request by one step. A restarted node is a new `RawNode`, so it gets no old responses. */
+  /**
+   * Advances one pending request by one step: it takes effect, its response is delivered, or it fails. A restarted node is a new
+   * `RawNode`, so it gets no old responses.
+   */
   advance({ faulty }: { faulty: boolean }): void {
     if (this.isIdle) return;
     const at = faulty ? this.#random.below(this.#calls.length) : 0;

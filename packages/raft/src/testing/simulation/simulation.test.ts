@@ -7,7 +7,7 @@ import { type Mutation, Simulation } from "./index.ts";
 
 const actions = 300;
 const schedulesPerTest = 1000;
-/** Seed of the first schedule; `npm run suite -- properties` sets others. */
+/** Seed of the first schedule. `npm run suite -- properties` overrides it with other seeds. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
 /** Runs one schedule. An error names the seed, which is enough to reproduce it. */
@@ -25,7 +25,7 @@ function runSeed(seed: number): ReturnType<Simulation["run"]> {
 
 for (let first = start; first < start + 10_000; first += schedulesPerTest) {
   const last = first + schedulesPerTest - 1;
-  test(`schedules ${first} to ${last} keep every safety property, and make progress`, () => {
+  test(`the random schedules with seeds ${first} to ${last} keep every safety property, and make progress`, () => {
     const sum = { applied: 0, leaders: 0, reads: 0, memberships: 0, crashes: 0 };
     for (let seed = first; seed <= last; seed++) {
       const result = runSeed(seed);
@@ -72,7 +72,7 @@ for (const { title, mutation, seed: pinned, alarm } of mutants) {
   test(title, (t) => checkPinnedSeed(t, { seed: pinned, seedsMax: 3000, shows }));
 }
 
-test("the same seed gives the same schedule", () => {
+test("two simulations with the same seed produce the same result", () => {
   const run = () => new Simulation({ seed: 42 }).run(actions);
   assert.deepEqual(run(), run());
 });

@@ -1,4 +1,4 @@
-// One schedule: a group of nodes, and a random sequence of everything that can happen to it. Everything follows from the seed.
+// One simulation run: a group of nodes, and a random sequence of requests and faults. The seed determines the entire run.
 
 import {
   type ConfChangeSingle,
@@ -15,7 +15,7 @@ import { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedNode, type Surroundings } from "./simulated-node.ts";
 import { SimulatedWitness } from "./simulated-witness.ts";
 
-/** The outcome of one schedule. */
+/** Counts of what happened during one simulation run. */
 export interface SimulationResult {
   applied: number;
   leaders: number;
@@ -40,7 +40,7 @@ export interface SimulationOptions {
 
 const noCrash = 9;
 
-/** One group of nodes under one schedule. */
+/** Runs one group of nodes through one random schedule of requests and faults. */
 export class Simulation {
   readonly #random: SeededRandom;
   readonly #network: SimulatedNetwork;
@@ -159,7 +159,10 @@ export class Simulation {
     else this.#disturb();
   }
 
-  /** Runs the extra actions of a schedule with a witness, including more ticks and partitions: only a timeout makes the witness needed. */
+  /**
+   * Runs the extra actions of a schedule with a witness. They include more ticks and partitions, because the witness is needed
+   * only after a timeout.
+   */
   #actOnWitness(witness: SimulatedWitness): void {
     if (this.#random.percent(20)) witness.advance({ faulty: true });
     if (this.#random.percent(10)) this.#tick();
@@ -209,7 +212,10 @@ export class Simulation {
     node?.raw.propose(this.#newName("p"));
   }
 
-  /** Proposes a change that is valid for the leader's applied membership, against which it will be checked. */
+  /**
+   * Proposes a random membership change that is valid for the membership that the leader has applied, because the leader validates
+   * it against that membership.
+   */
   #changeMembership(): void {
     const leader = this.#nodes.find((node) => node.leads);
     if (leader === undefined) return;
@@ -226,7 +232,10 @@ export class Simulation {
     if (leader.raw.proposeConfChange(change) === "accepted") this.#memberships++;
   }
 
-  /** Proposes a change of one node or of the witness, as a server does. No other kind can be committed with the witness. */
+  /**
+   * Proposes a change of a single node or of the witness, as a server does. Only these kinds of change can be committed with the
+   * witness.
+   */
   #changeOne(leader: SimulatedNode, witness: SimulatedWitness): void {
     const { confState } = leader;
     const isIdle = leader.raw.witnessRole === "none" && confState.voters.length % 2 === 0;

@@ -7,7 +7,7 @@ import { Simulation } from "./index.ts";
 
 const actions = 800;
 const schedules = 500;
-/** Seed of the first schedule; `npm run suite -- properties` sets others. */
+/** Seed of the first schedule. `npm run suite -- properties` overrides it with other seeds. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
 test("schedules with a witness keep every safety property, and use the witness", () => {

@@ -1,4 +1,5 @@
-// Membership changes as traces write them: `v1` makes node 1 a voter, `l2` a learner, `r3` removes it, `u4` updates it.
+// Parses and formats membership changes in the notation of traces: `v1` makes node 1 a voter, `l2` makes node 2 a learner, `r3`
+// removes node 3, and `u4` updates node 4.
 
 import { type ConfChangeSingle, ConfChangeType } from "../../conf-change/index.ts";
 
@@ -24,7 +25,7 @@ export function parseConfChanges(text: string): ConfChangeSingle[] | string {
   return changes;
 }
 
-/** Writes changes separated by spaces. */
+/** Formats membership changes as text, separated by spaces. */
 export function formatConfChanges(changes: readonly ConfChangeSingle[]): string {
   const letterOf = (type: ConfChangeType) =>
     Object.keys(letters).find((letter) => letters[letter] === type) ?? "unknown";

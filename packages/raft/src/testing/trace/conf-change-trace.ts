@@ -1,4 +1,4 @@
-// Traces of membership changes applied to one running configuration.
+// Runs traces in which successive membership changes are applied to one configuration.
 
 import { type ChangeResult, changeSimply, enterJoint, leaveJoint } from "../../conf-change/index.ts";
 import type { ProgressStatus } from "../../status.ts";

@@ -30,7 +30,7 @@ export const messageTypeNames: readonly string[] = Object.entries(MessageType)
 
 const entryTypeNames = ["EntryNormal", "EntryConfChange", "EntryConfChangeV2"];
 
-/** Describes one batch of work. */
+/** Formats a `Ready` as text for a trace. */
 export function describeReady(ready: Ready): string {
   const lines: string[] = [];
   if (ready.softState !== undefined) {

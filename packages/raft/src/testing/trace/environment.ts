@@ -24,12 +24,12 @@ export class TraceEnvironment {
     return node;
   }
 
-  /** Whether messages of a type (undefined: any) wait for a recipient. */
+  /** Returns whether any queued message of `type` is addressed to the recipient. If `type` is undefined, every type matches. */
   hasMessages(recipient: Recipient, type?: number): boolean {
     return this.messages.some((message) => isFor(message, recipient, type));
   }
 
-  /** Removes and returns the messages of a type (undefined: any) for a recipient, in order. */
+  /** Removes and returns, in order, the queued messages of `type` for a recipient. If `type` is undefined, every type matches. */
   takeMessages(recipient: Recipient, type?: number): Message[] {
     const taken = this.messages.filter((message) => isFor(message, recipient, type));
     this.messages = this.messages.filter((message) => !isFor(message, recipient, type));
@@ -37,7 +37,10 @@ export class TraceEnvironment {
   }
 }
 
-/** Returns whether a message matches a recipient and type. A node's local messages are never dropped. */
+/**
+ * Returns whether a message matches a recipient and a type. If the recipient's messages are to be dropped, its local messages do
+ * not match, so that they are never dropped.
+ */
 function isFor(message: Message, { id, drop }: Recipient, type: number | undefined): boolean {
   const inside = message.from === message.to || isStorageThread(message.from) || isStorageThread(message.to);
   return message.to === id && !(drop && inside) && (type === undefined || message.type === type);

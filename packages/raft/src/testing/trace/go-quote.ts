@@ -1,4 +1,4 @@
-// Bytes as a quoted string the way Go's %q prints them, which is how traces show the content of entries.
+// Quotes bytes as Go's %q format does. Traces show the content of entries in this form.
 
 const escapes: Record<string, string> = {
   "\x07": "\\a",

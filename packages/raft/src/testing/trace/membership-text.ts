@@ -1,4 +1,4 @@
-// Memberships and progress as traces print them.
+// Formats memberships and replication progress for traces.
 
 import type { ProgressStatus } from "../../status.ts";
 import type { ConfState } from "../../types.ts";

@@ -20,7 +20,7 @@ interface QuorumCase {
 
 const resultNames: Record<VoteResult, string> = { pending: "VotePending", lost: "VoteLost", won: "VoteWon" };
 
-/** Runs one case and returns what it prints. */
+/** Runs one case of a quorum trace, and returns its output. */
 export function quorumTrace(of: TraceCase): string {
   const input = valuesOf(of, of.command === "vote" ? "votes" : "idx");
   const incoming = valuesOf(of, "cfg").map(parseCount);

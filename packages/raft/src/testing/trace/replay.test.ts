@@ -18,7 +18,7 @@ for (const name of traces.sort()) {
   });
 }
 
-test("a trace with different expected output fails, and shows where", () => {
+test("replaying a trace whose expected output is wrong reports the lines that differ", () => {
   const [wrong, ...more] = differencesIn(`
 add-nodes 1 voters=(1) index=3
 ----
@@ -36,7 +36,7 @@ raft-state
   assert.equal(diffOf(wrong!), "- 1: StateLeader (Voter) Term:1 Lead:1\n+ 1: StateCandidate (Voter) Term:1 Lead:0");
 });
 
-test("a trace that cannot be run fails with the reason", () => {
+test("a trace command that throws, for example for an unknown node, has the error message as its output", () => {
   const [wrong] = differencesIn("campaign 7\n----\nok\n");
   assert.equal(wrong?.actual, "thrown: there is no node 7");
 });

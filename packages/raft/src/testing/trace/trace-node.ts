@@ -8,7 +8,7 @@ import type { Message } from "../../message.ts";
 import { RawNode } from "../../raw-node.ts";
 import { type ConfState, type Entry, EntryType, type HardState, isEmptyHardState, type Snapshot } from "../../types.ts";
 
-/** The configuration of a trace's node, before it has an id and a storage. */
+/** The configuration of a node in a trace, without its ID and storage. */
 export type TraceConfig = Omit<RaftConfig, "id" | "storage">;
 
 /** Storage errors, worded as in the traces. */
@@ -64,7 +64,7 @@ export class TraceNode {
   readonly appendWork: Message[] = [];
   readonly applyWork: Message[] = [];
 
-  /** An initial snapshot with index 0 creates a node with an empty state. */
+  /** Creates a node from the initial snapshot `first`. If its index is 0, the node starts with an empty state. */
   constructor(id: bigint, { config, first }: { config: TraceConfig; first: Snapshot }) {
     this.id = id;
     this.config = config;

@@ -1,4 +1,4 @@
-/** Gives folder stores file system calls that can be abandoned. All stores of a process share one `FolderProcess`. */
+/** Provides folder stores with file system calls that can be abandoned if they hang. All stores of a process share one `FolderProcess`. */
 import * as fs from "node:fs";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { createFolderCalls, type FolderCalls, type FolderRequest } from "./folder-calls.ts";
@@ -7,9 +7,12 @@ import { FolderProcess } from "./folder-process.ts";
 /** The maximum number of child processes. A limit is needed, because a hung mount can keep even a killed one from exiting. */
 const processesMax = 16;
 const localCalls = createFolderCalls(fs);
-/** Limits in-process calls, used if no child can be started, as in a sandbox. Two of libuv's four threads stay free for the WAL. */
+/**
+ * Limits the concurrency of in-process file system calls, which are used if no child can be started, as in a sandbox. The limit
+ * keeps two of libuv's four threads free for the WAL.
+ */
 const localTurns = new Semaphore({ runningMax: 2, waitingMax: 64, tooMany: () => new Error("it does not respond") });
-/** The children that may still exist, newest last. */
+/** The child processes that may still be running, newest last. */
 let processes: FolderProcess[] = [];
 
 /** Returns file system calls that reject once `signal` aborts. The caller must keep the event loop alive while a call is in flight. */

@@ -1,8 +1,8 @@
 /**
- * The file system calls of folder stores, and the program of the child process that makes them (`folder-process.ts`).
+ * The file system calls of folder stores, and the main function of the child process that runs them (see `folder-process.ts`).
  *
- * The child gets the source text of both functions, because the commands are bundled into single files. So they must refer to nothing
- * but their parameters and globals.
+ * The child receives the source text of `createFolderCalls` and `serveFolderCalls`, because the commands are bundled into single
+ * files. These two functions must therefore refer to nothing but their parameters and globals.
  */
 import type * as NodeFs from "node:fs";
 
@@ -67,7 +67,7 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
     async makeFolder(path, fileMode) {
       const mode = fileMode | ((fileMode & 0o444) >> 2);
       await fs.mkdir(path, { mode });
-      // An inherited setgid bit passes the parent's group on to new files.
+      // Preserve an inherited setgid bit, which passes the parent's group on to new files.
       if (fileMode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
     },
 
@@ -82,7 +82,10 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
   };
 }
 
-/** Runs the child: sends `"started"`, then makes its parent's calls until the parent is gone. */
+/**
+ * Main function of the child process: sends `"started"`, then runs the file system calls that the parent requests, until the
+ * parent disconnects.
+ */
 export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
   process.title = "etcd-folder-io";
   // Exit by SIGKILL, because a normal exit would wait for hung calls.
@@ -96,7 +99,7 @@ export function serveFolderCalls(fs: typeof NodeFs, calls: FolderCalls): void {
     try {
       if (fs.fstatSync(descriptor).isFile()) fs.closeSync(descriptor);
     } catch {
-      // The listing includes its own descriptor, which is closed by now.
+      // The listing includes the descriptor that was used to read `/dev/fd`, which is already closed.
     }
   }
 

@@ -24,7 +24,7 @@ for (const [query, modes] of [
   });
 }
 
-test("after pinFolder(), deleting the folder's last object keeps the folder, and put() fails rather than recreate it if it is gone", async (t) => {
+test("after pinFolder(), deleting the last object keeps the folder, and put() fails instead of recreating a pinned folder that is gone", async (t) => {
   const mountPoint = mkdtempSync(join(tmpdir(), "etcd-folder-"));
   t.after(() => rmSync(mountPoint, { recursive: true, force: true }));
   const store = new FolderStore(parseArchiveUrl(`file://${mountPoint}/backup`) as FolderLocation);

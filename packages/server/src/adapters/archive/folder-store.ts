@@ -1,7 +1,8 @@
 /**
  * An object store in a folder. An object is written to a hidden temporary file, fsynced and renamed.
  *
- * Operations run one at a time, because a deletion removes empty folders. An operation that times out makes no further call.
+ * Operations run one at a time, because a deletion removes empty folders. An operation that has timed out makes no further file
+ * system calls.
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
@@ -29,7 +30,7 @@ export class FolderStore implements ObjectStore {
   readonly #dataDir: string | undefined;
   readonly #turns = new Semaphore({ runningMax: 1, waitingMax: 64, tooMany: () => new Error("it does not respond") });
   readonly #operations: TimedOperations;
-  /** The file system calls of the operation that is currently running. */
+  /** The file system functions for the running operation to use. They are bound to that operation's abort signal. */
   #files = folderCallsUntil(AbortSignal.abort());
   #pinnedPath: string | undefined;
 
@@ -83,7 +84,7 @@ export class FolderStore implements ObjectStore {
       const names = (await unlessMissing(folderCallsUntil(signal).list(`${this.#root}/${folder}`))) ?? [];
       return names.flatMap((name) => (name.endsWith("/") ? [name.slice(0, -1)] : [])).sort();
     };
-    // A single call need not wait in the operation queue.
+    // This listing bypasses the operation queue, because it makes only a single file system call.
     return this.#operations.run(`list ${folder || "the folder"}`, listFolders, { timeoutMs: foldersTimeoutMs });
   }
 

@@ -104,7 +104,7 @@ test("SealedStore does not leak memory when it repeatedly writes and reads a 1 M
   assert.ok(grown < 100e6, `grew by ${grown} bytes`);
 });
 
-test("with several key files, the first key encrypts and any key decrypts, and a reload that misses a file keeps the old keys", async (t) => {
+test("with several key files, the first key encrypts and any key decrypts, and if a file is missing on reload, the old keys stay in use", async (t) => {
   const dir = scratch(t);
   const current = `${dir}/current.key`;
   const previous = `${dir}/previous.key`;

@@ -9,7 +9,10 @@ export interface ArchiveAccess {
   readonly url: string;
   /** The path of the key file, or several paths separated by commas. The first key encrypts, and every key can decrypt. */
   readonly keyFile?: string | undefined;
-  /** The data directory of the member that writes to the archive. A folder archive never fills that directory's file system. */
+  /**
+   * The data directory of the member that writes to the archive. A folder archive on the same file system stops writing before
+   * that file system is full.
+   */
   readonly dataDir?: string | undefined;
 }
 

@@ -6,7 +6,10 @@ const keyBytesMin = 32;
 const keyBytesMax = 16_384;
 const advice = 'create one with "openssl rand -hex 32"';
 
-/** Reads one key file, or several whose paths are separated by commas. A pipe is read only once; other files are reloaded. */
+/**
+ * Reads the encryption keys from a comma-separated list of files. A pipe is read only once; regular files are read again on each
+ * reload.
+ */
 export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
   const statOf = (path: string) => stat(path).catch(() => undefined);
   const listed = list
@@ -23,8 +26,9 @@ export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
 }
 
 /**
- * Returns the key material of a file: all of a binary file, or a text file without its byte order mark and surrounding whitespace,
- * so that the key survives an editor or a secret manager. Throws if the file is unreadable, too short or too long.
+ * Returns the key material of a file. For a binary file that is the whole content. For a text file, the byte order mark and
+ * surrounding whitespace are removed, so that the key stays the same after an editor or a secret manager has saved it. Throws if
+ * the file is unreadable, too short or too long.
  */
 export async function readKeyFile(path: string): Promise<Uint8Array> {
   const bytes = await readStart(path).catch((error: Error) => {

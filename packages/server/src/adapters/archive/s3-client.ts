@@ -23,7 +23,7 @@ export async function s3ConfigOf(
   location: S3Location,
   credentials: S3ClientConfig["credentials"],
 ): Promise<S3ClientConfig> {
-  // The SDK would print a notice about its future Node.js support, in the middle of the structured log.
+  // Disable the SDK's notice about its future Node.js support, which it would print in the middle of the structured log.
   process.env["AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED"] ??= "true";
   const endpoint =
     location.endpoint ?? (process.env["AWS_ENDPOINT_URL_S3"] || process.env["AWS_ENDPOINT_URL"] || undefined);
@@ -33,7 +33,7 @@ export async function s3ConfigOf(
   return {
     ...(!isAws && { endpoint }),
     ...(credentials && { credentials }),
-    // AWS redirects from us-east-1 to the bucket's region.
+    // The default is us-east-1, because AWS redirects from there to the bucket's region.
     region: location.region ?? (await setting("region", ["AWS_REGION", "AWS_DEFAULT_REGION"])) ?? "us-east-1",
     followRegionRedirects: isAws,
     forcePathStyle: location.forcePathStyle ?? !isAws,
@@ -48,7 +48,7 @@ export async function s3ConfigOf(
   };
 }
 
-/** Returns the content of an upload, with its checksum and the server-side encryption that the location requests. */
+/** Returns the PutObject parameters of an upload: the body, its checksum, and the server-side encryption that the location requests. */
 export function putRequest({ sse, kmsKeyId }: S3Location, bytes: Uint8Array): Partial<PutObjectCommandInput> {
   // Buckets with Object Lock require a checksum, and Content-MD5 is the one that every S3 server supports.
   const ContentMD5 = createHash("md5").update(bytes).digest("base64");
@@ -67,8 +67,9 @@ export function describeS3Failure(error: Error): string {
 }
 
 /**
- * Makes an agent close a connection on which an upload was rejected. MinIO closes it a little later, without `Connection: close`.
- * After several lost races of conditional writes, such connections in the pool would use up the retries of the next request.
+ * Makes an HTTP agent close any connection on which an upload was rejected. MinIO closes such a connection a little later, without
+ * sending `Connection: close`. If several conditional writes had lost their races, the dead connections in the pool would use up
+ * the retries of the next request.
  */
 function closingAfterRejectedUploads<Kind extends Agent>(agent: Kind): Kind {
   const hooks = agent as unknown as AgentHooks;

@@ -1,13 +1,17 @@
 /**
- * An S3 client that follows rotated credentials. The SDK reads the AWS credentials and configuration files once per process, and keeps
- * credentials without an expiry for the life of a client. So the client is replaced when the files change or the server denies access.
+ * An S3 client that picks up rotated credentials. The SDK reads the AWS credentials and configuration files once per process, and
+ * keeps credentials that have no expiry for the life of a client. The SDK's client is therefore replaced when the files change or
+ * the server denies access.
  */
 import { S3Client, type S3ClientConfig, type S3ServiceException } from "@aws-sdk/client-s3";
 import { loadSharedConfigFiles } from "@smithy/core/config";
 import type { S3Location } from "../../features/backup/archive/index.ts";
 import { s3ConfigOf } from "./s3-client.ts";
 
-/** Minimum interval between routine reads of the AWS files, and between client replacements that only an access denial causes. */
+/**
+ * Minimum interval between routine reads of the AWS configuration files. It is also the minimum interval between replacements of
+ * the client after access was denied.
+ */
 const reloadIntervalMs = 10_000;
 /** Names of access-denied errors that have neither HTTP status 401 nor 403. */
 const denialNames = ["CredentialsProviderError", "ExpiredToken", "InvalidToken", "TokenRefreshRequired"];
@@ -29,7 +33,7 @@ export class S3Connection {
 
   private constructor(config: S3ClientConfig, files: string) {
     this.#client = new S3Client(config);
-    // All clients share the sockets, so a replacement breaks no request in flight.
+    // All clients share one request handler and its sockets, so replacing a client breaks no request in flight.
     this.#config = { ...config, requestHandler: this.#client.config.requestHandler };
     this.#files = files;
   }
@@ -59,7 +63,7 @@ export class S3Connection {
     this.#readMs = performance.now();
     const files = await readAwsFiles();
 
-    // A `credential_process` or a role can have new credentials without a change of the files.
+    // A `credential_process` or an assumed role can provide new credentials even though the AWS files have not changed.
     const isDue = wasDenied && performance.now() - this.#replacedMs >= reloadIntervalMs;
     if (files === this.#files && !isDue) return;
 

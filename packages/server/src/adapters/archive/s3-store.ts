@@ -25,7 +25,7 @@ const timeoutMs = 120_000;
 const backoffsMs = [100, 400, 1_000, 2_500];
 const transientCodes: ReadonlySet<unknown> = new Set(["ECONNRESET", "ECONNREFUSED", "EPIPE", "EAI_AGAIN"]);
 
-/** Stores objects below the prefix of a bucket. */
+/** An object store that keeps its objects under a key prefix of an S3 bucket. */
 export class S3Store implements ObjectStore {
   readonly url: string;
   readonly #location: S3Location;
@@ -75,7 +75,8 @@ export class S3Store implements ObjectStore {
   async list(folder: string, { startAfter = "", limit }: ListOptions): Promise<ObjectInfo[]> {
     const found: ObjectInfo[] = [];
     if (this.#listsInOrder !== false) {
-      // "!" sorts before every character of a name. A marker that names no object is harmless on servers that list in another order.
+      // Append "!", which sorts before every character of a name. The resulting marker names no object, so it is harmless on servers
+      // that list in another order.
       const request = { MaxKeys: limit, ...(startAfter !== "" && { StartAfter: `${this.#object(startAfter).Key}!` }) };
       for await (const page of this.#pages(folder, request)) {
         found.push(...this.#objectsOf(page).filter(({ name }) => name > startAfter));
@@ -114,7 +115,7 @@ export class S3Store implements ObjectStore {
     return this.#objectsOf(value).length === 0;
   }
 
-  /** Lists in name order by reading one folder at a time. */
+  /** Lists up to `limit` objects after `startAfter` in name order, by reading one folder at a time. */
   async #walk(folder: string, { startAfter, limit }: { startAfter: string; limit: number }): Promise<ObjectInfo[]> {
     const found: ObjectInfo[] = [];
     for (const child of await this.#childrenOf(folder)) {

@@ -29,7 +29,7 @@ const nonce = Buffer.alloc(12);
 /** The keys of an archive. The first key encrypts, and every key can decrypt. */
 export interface ArchiveKeys {
   readonly keys: readonly Uint8Array[];
-  /** Reads the keys again. If there were keys before, the result is never empty. */
+  /** Reads the encryption keys again. If there were keys before, the result is never empty. */
   reload?(): Promise<readonly Uint8Array[]>;
 }
 

@@ -9,7 +9,7 @@ export interface TimedStore {
   readonly reasonOf?: (error: Error) => string;
 }
 
-/** The operations in progress on one store. */
+/** Runs the operations of one object store with a timeout, and tracks those in progress. */
 export class TimedOperations {
   readonly #store: TimedStore;
   readonly #running = new Set<AbortController>();

@@ -38,7 +38,7 @@ test("identical password checks are merged, and successful ones are cached", asy
   assert.equal(count(), 3);
 });
 
-test("concurrent checks are limited, and those of disconnected clients are skipped", async () => {
+test("the number of concurrent password checks is limited, and queued checks of disconnected clients are skipped", async () => {
   const { checks, finish, count, atOnce } = fixture();
   let isGone = false;
   const first = Array.from({ length: 3 }, (_, i) => checks.matches(`${i}`, `${i}`));
@@ -54,7 +54,7 @@ test("concurrent checks are limited, and those of disconnected clients are skipp
   assert.ok(count() <= 5);
 });
 
-test("the queue of checks is bounded, and a rejected client can retry", async () => {
+test("the queue of password checks is bounded, and a check that was rejected because the queue was full can be retried", async () => {
   const { checks, finish } = fixture();
   const refused: string[] = [];
   const many = Array.from({ length: 70 }, async (_, i) => {

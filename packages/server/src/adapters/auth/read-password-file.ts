@@ -1,4 +1,4 @@
-/** Reads a password from a file, as editors, shells and secret managers write it. */
+/** Reads a password from a file, and accepts the encodings and line endings that editors, shells and secret managers write. */
 import { createReadStream } from "node:fs";
 import { buffer } from "node:stream/consumers";
 

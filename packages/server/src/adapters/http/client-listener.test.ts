@@ -70,7 +70,7 @@ test("close() leaves open a connection that was already passed to the HTTP serve
   }
 });
 
-test("connections over the descriptor limit are closed at once, and accepted again when others have closed", async () => {
+test("connections over the descriptor limit are closed at once, and new ones are accepted again once others have closed", async () => {
   const { listener, port } = await open({ descriptors: 4 });
   const first = dial(port);
   const second = dial(port);

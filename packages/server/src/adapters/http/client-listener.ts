@@ -55,7 +55,8 @@ export class ClientListener {
       plainTargets: options.plainTargets && this.#registering(options.plainTargets),
     });
     const rejections = new RejectionLog(options);
-    // Only a socket that has not begun to read can go to another thread.
+    // Pause new sockets if there are I/O threads, because only a socket that has not begun to read can be transferred to another
+    // thread.
     this.#server = createServer({ ...socketOptions, pauseOnConnect: options.ioThreads !== undefined }, (socket) => {
       if (this.#transfer(socket)) return;
       if (options.limit.admit(socket)) this.#router.accept(socket);
@@ -63,7 +64,10 @@ export class ClientListener {
     });
   }
 
-  /** Wraps `targets` so that each HTTP/2 connection served on this thread is registered with `ioThreads`, which may move its client. */
+  /**
+   * Wraps `targets` so that each HTTP/2 connection served on this thread is registered with `ioThreads`, which may later move the
+   * client to an I/O thread.
+   */
   #registering(targets: ConnectionTargets): RouterTargets {
     const { ioThreads, where } = this.#options;
     if (ioThreads === undefined || "path" in where) return targets;
@@ -77,7 +81,7 @@ export class ClientListener {
     };
   }
 
-  /** Returns whether an I/O thread took the socket. Node cannot transfer Unix sockets. */
+  /** Tries to transfer the socket to an I/O thread, and returns whether that succeeded. Node cannot transfer Unix sockets. */
   #transfer(socket: Socket): boolean {
     const { ioThreads, limit, where } = this.#options;
     if (ioThreads === undefined || "path" in where || !(limit instanceof ConnectionLimit)) return false;

@@ -1,6 +1,6 @@
 /**
- * Takes accepted sockets through the TLS handshake, and dispatches each by protocol: HTTP/2 and HTTP/1.1 share the port. Both steps
- * have timeouts. It runs on the main thread or on an I/O thread.
+ * Performs the TLS handshake on accepted sockets, and then dispatches each socket by protocol, because HTTP/2 and HTTP/1.1 share
+ * the port. Both steps have timeouts. The router runs on the main thread or on an I/O thread.
  */
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
@@ -47,7 +47,7 @@ export class ConnectionRouter {
     this.#tls = material && new TlsAcceptor({ material, clock, log, side: "client", onConnection });
   }
 
-  /** Takes over a socket from which nothing has been read. It may be paused. */
+  /** Takes over a socket from which nothing has been read yet. The socket may be in paused mode. */
   accept(socket: Socket): void {
     const tls = this.#tls;
     const { clock, targets, plainTargets } = this.#options;

@@ -143,7 +143,7 @@ test("an upload under repeated backpressure leaks no event listener", async () =
   assert.deepEqual(warnings, []);
 });
 
-test("a connection succeeds with an odd number as its connect timeout, as from --election-timeout=271", async () => {
+test("a connection succeeds if its connect timeout is an odd number of milliseconds, as with --election-timeout=271", async () => {
   const url = await listening(createHttpServer((_request, response) => response.end()));
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_271 });
   endings.push(() => connector.close());

@@ -57,7 +57,7 @@ export class HttpPeerConnector implements PeerConnector {
     this.#connecting = connecting;
     this.#tls = tls;
 
-    // Without peer TLS settings, etcd verifies an https peer against the system's CAs.
+    // Without peer TLS settings, verify an https peer against the system's CAs, as etcd does.
     const dialer = tls ?? new TlsDialer({ caFile: "" });
     this.#https = new PeerTlsAgent(dialer, pooled);
     this.#httpsAlone = new PeerTlsAgent(dialer, {});

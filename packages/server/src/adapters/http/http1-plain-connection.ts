@@ -14,7 +14,7 @@ import { Http1PlainReader } from "./http1-plain-reader.ts";
 import type { Http1Request } from "./http1-request.ts";
 import { chunkOf, hasBody, lastChunk, responseHead } from "./http1-response.ts";
 
-/** Maximum buffered input from a client that pipelines requests. */
+/** Maximum number of bytes of input that are buffered from a client that pipelines requests. */
 const heldBytesMax = 64 * 1024;
 /** Maximum size of pending output that is copied into a single buffer, because one write costs less than two. */
 const joinBytesMax = 64 * 1024;
@@ -42,7 +42,7 @@ export interface PlainConnectionParts {
   ended(): void;
   /** Returns true if the connection must close after the next response. */
   closing(): boolean;
-  /** Called to hand the socket to `node:http`, which also receives the bytes already read. */
+  /** Called when the connection must be handed over to `node:http`, which also receives the bytes that were already read. */
   onOther(): void;
 }
 
@@ -182,9 +182,9 @@ export class Http1PlainConnection {
   }
 
   /**
-   * Buffers output until after this event loop turn, so that adjacent pieces (such as the last chunk and the
-   * terminator) share one write. Back-to-back writes to many clients also cost less than writes interleaved with other
-   * work, during which the reading processes go to sleep.
+   * Buffers output until after this event loop turn, so that adjacent pieces (such as the last chunk and the terminator) share one
+   * write. Back-to-back writes to many clients also cost less than writes that are interleaved with other work, because the client
+   * processes go to sleep between such writes.
    */
   #join(piece: string | Uint8Array): void {
     if (this.#out.length === 0) this.#parts.clock.afterTurn(this.#flush);
@@ -199,7 +199,7 @@ export class Http1PlainConnection {
     this.#out = [];
     this.#outBytes = 0;
     if (!this.#socket.writable) return;
-    // One write costs less than two, unless there is much to copy.
+    // Join the pieces into one write, which is cheaper than several writes unless there are many bytes to copy.
     if (out.length === 1 || outBytes > joinBytesMax) for (const piece of out) this.#write(piece);
     else
       this.#write(

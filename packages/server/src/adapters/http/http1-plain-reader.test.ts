@@ -52,7 +52,7 @@ test("a Content-Length value may have spaces and tabs around it", () => {
   for (const length of ["5\t5", "5,", "\v5", ""]) assert.equal(send(length), undefined);
 });
 
-test("ambiguous requests, and those that change the connection's state, are left to node:http", () => {
+test("Http1PlainReader leaves ambiguous requests, and requests that change the connection's state, to node:http", () => {
   const get = (more: string, line = "GET / HTTP/1.1"): string => `${line}\r\nHost: x\r\n${more}\r\n`;
   const strange = {
     "a piece of a request": ordinary.slice(0, -1),

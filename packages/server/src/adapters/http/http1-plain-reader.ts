@@ -14,7 +14,10 @@ const headBytesMax = 8 * 1024;
 const headEnd = "\r\n\r\n";
 const requestLine = /^(GET|PUT|POST|DELETE) (\/[\w\-.~!$&'()*+,;=:@%/]*)(?:\?([\w\-.~!$&'()*+,;=:@%/?]*))? HTTP\/1\.1$/;
 const lengthForm = /^\d{1,9}$/;
-/** Headers that affect message framing or connection handling, and headers that Node represents differently. */
+/**
+ * The headers that make a request leave the fast path: those that affect message framing or connection handling, and those that
+ * Node represents differently.
+ */
 const specialHeaders: ReadonlySet<string> = new Set([
   ...["transfer-encoding", "trailer", "te", "upgrade", "expect", "http2-settings"],
   ...["proxy-connection", "set-cookie"],

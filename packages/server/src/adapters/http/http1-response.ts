@@ -50,7 +50,8 @@ const keptLinesMax = 64;
 /** Maximum length of a cached header value. */
 const keptValueMax = 256;
 /**
- * Number of misses after which a cache entry is replaced, so that a header that changes with every response is rarely cached.
+ * Number of cache misses after which a header's cached line is replaced. This way, a header that changes with every response is
+ * rarely cached.
  */
 const missesMax = 100;
 

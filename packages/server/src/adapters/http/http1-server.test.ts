@@ -87,7 +87,7 @@ test("the handler receives a request's method, path, query and body, and the res
   assert.ok(response.headers.date);
 });
 
-test("a connection serves several requests", async () => {
+test("one keep-alive connection serves several requests", async () => {
   const server = await start(echo);
   for (let i = 0; i < 3; i++) await send(server);
   assert.equal(server.http.connectionCount, 1);
@@ -382,7 +382,7 @@ test("the server stops reading from a client that keeps sending without waiting 
   assert.equal(await Promise.race([isTaken, isLate]), false);
 });
 
-test("a header value with a line break is not sent", async () => {
+test("a response whose header value contains a line break is replaced by status 500, without that header", async () => {
   const server = await start(() => ({ status: 301, headers: { Location: "/a\r\nSet-Cookie: b" }, body: "" }));
   const response = await send(server);
   assert.deepEqual(
@@ -399,7 +399,7 @@ test("non-ASCII text and binary bodies of any size arrive unchanged", async () =
   assert.ok(heard.every(({ body }, i) => body === ["\u00e4\u20ac", "\u00e4\u20ac", large, large][i]));
 });
 
-test("a failing stream closes the connection without the final chunk", async () => {
+test("if a streamed response body throws, the connection is closed without the final chunk, and the error is not sent to the client", async () => {
   const server = await start(() => ({
     status: 200,
     headers: text,
@@ -420,7 +420,7 @@ async function untilGone(http: Http1Server): Promise<void> {
   while (http.connectionCount > 0) await new Promise((done) => setImmediate(done));
 }
 
-test("a request with two Host headers is refused, as the first of a connection and as a later one", async () => {
+test("a request with two Host headers gets status 400, whether it is the first request on its connection or a later one", async () => {
   const seen: string[] = [];
   const server = await start(({ path }) => {
     seen.push(path);

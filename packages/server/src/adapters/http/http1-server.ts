@@ -188,7 +188,7 @@ export class Http1Server {
     if ((message.headersDistinct["host"]?.length ?? 0) > 1)
       return refuse(response, { status: 400, text: "400 Bad Request: too many Host headers" });
     const { socket, method = "GET", url = "/" } = message;
-    // Node represents only `set-cookie` as an array, and no request to this server uses it.
+    // The cast is safe: Node represents only `set-cookie` as an array, and no request to this server uses that header.
     const headers = message.headers as Http1Headers;
     const request = new Http1Request({ socket, method, ...splitTarget(url), headers, body });
     connection.served = request;

@@ -43,7 +43,7 @@ export class Http2Pages implements HttpService {
     this.#servedCount++;
     try {
       const { body } = exchange;
-      // Repeated headers arrive joined with ", ".
+      // A comma means that the request has several Host headers, because repeated headers arrive joined with ", ".
       if (exchange.head.headers["host"]?.includes(", ") === true) await this.#send(twoHosts, exchange);
       else await this.#send(body === "too large" ? tooLarge : await handler(requestOf(exchange, body)), exchange);
     } catch (error) {

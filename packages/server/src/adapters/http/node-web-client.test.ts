@@ -63,7 +63,7 @@ test("ask() sends a URL-encoded form, and returns the status, headers and body",
   assert.equal((await client.ask({ method: "GET", url: urlOf("/missing") })).status, 404);
 });
 
-test("redirects keep the method and the form, and a redirect loop fails after 10 redirects", async () => {
+test("a redirected request keeps its method and form body, and a redirect loop fails after 10 redirects", async () => {
   const { body } = await client.ask({ method: "PUT", url: urlOf("/away"), form: { value: "1" } });
   assert.equal(body, "PUT /here value=1");
   await assert.rejects(client.ask({ method: "GET", url: urlOf("/circle") }), { message: "stopped after 10 redirects" });

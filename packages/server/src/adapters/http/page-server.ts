@@ -13,12 +13,12 @@ export interface PageServerOptions extends Http1ServerOptions {
   readonly grpc?: GrpcServer;
 }
 
-/** Serves accepted connections. The caller must unshift any bytes it has already read. */
+/** Serves HTTP/1.1, HTTP/2 and gRPC on accepted connections. The caller must `unshift` any bytes that it has already read from a socket. */
 export class PageServer {
   readonly #http1: Http1Server;
   readonly http2: Http2Pages;
   readonly #grpc: GrpcServer;
-  /** Same as `#grpc` if this object created that server and must drain it; otherwise undefined. */
+  /** The same server as `#grpc` if this object created it, and therefore must drain it. Undefined if the caller supplied the server. */
   readonly #own: GrpcServer | undefined;
 
   constructor({ grpc, ...options }: PageServerOptions) {

@@ -38,7 +38,7 @@ for (const [what, text, afterMs] of slow)
     await listener.close();
   });
 
-test("pipelined requests leave no stale deadline that would end a later request", async () => {
+test("pipelined requests leave no stale timeout behind that would close the connection during a later request", async () => {
   const clock = new FakeClock();
   const where = { host: "127.0.0.1", port: 0 };
   const listener = await PeerListener.open({ where, tls: undefined, clock, log: silentLogger });

@@ -24,7 +24,10 @@ const headersTimeoutMs = 30_000;
 /** Idle timeout of a connection that is waiting for the peer. */
 const silenceTimeoutMs = 30_000;
 const uploadTimeoutMs = 120_000;
-/** Body size limit. A posted message holds at most one append: half a megabyte of entries, or one large request. */
+/**
+ * Maximum size in bytes of a request body. A posted Raft message holds at most one append: half a megabyte of entries, or one
+ * large request.
+ */
 const bodyBytesMax = 64 * 1024 * 1024;
 
 /** Listen address, TLS configuration and dependencies of a `PeerListener`. */
@@ -157,7 +160,7 @@ export class PeerListener {
       if (this.#endpoint === undefined) return answer(response, starting);
       if (request.path.startsWith("/raft/stream/")) return this.#stream(this.#endpoint, { request, message, response });
       if (request.path === "/raft/snapshot" && request.method === "POST") {
-        // The snapshot is fsynced between the last byte and the response, which needs a longer timeout.
+        // A snapshot upload needs a longer timeout, because the snapshot is fsynced between its last byte and the response.
         message.socket.setTimeout(uploadTimeoutMs);
         this.#mark(socket, "pinned");
         return answer(response, await upload(this.#endpoint, request, message));

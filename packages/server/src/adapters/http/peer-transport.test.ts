@@ -157,7 +157,7 @@ test("an invalid request for a Raft stream is rejected with the same HTTP status
   }
 });
 
-test("posted messages are rejected if they are for another member, are malformed, or are a MsgSnap", async () => {
+test("Raft messages that are POSTed to /raft are rejected if they are for another member, are malformed, or are a MsgSnap", async () => {
   const { two } = await open();
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });
   closing.push(async () => connector.close());
@@ -211,7 +211,7 @@ test("a Go etcd member is identified by its response to a probe, and is sent sna
   assert.deepEqual([outcomes, taken], [[true], ["/raft/snapshot", undefined]]);
 });
 
-test("a snapshot is accepted only if it has no X-Etcd-Snapshot-Format, as from Go etcd, or is store-pairs-1 without a v2 tree", async () => {
+test("a snapshot is accepted only without X-Etcd-Snapshot-Format (as Go etcd sends it), or in the format store-pairs-1 with no v2 tree", async () => {
   const { one, two } = await open();
   assert.equal(await one.network.takesPairs(2n), true);
   const connector = new HttpPeerConnector({ tls: undefined, connectTimeoutMs: 5_000 });

@@ -42,7 +42,7 @@ export interface PlainStreamRequest {
   readonly silenceMs: number;
 }
 
-/** Stream events. For an unsupported response, only `onUnusual` is called, and the response is discarded. */
+/** The callbacks of a plain stream. For an unsupported response, only `onUnusual` is called, and the response is discarded. */
 export interface PlainStreamEvents extends StreamEvents {
   onUnusual(): void;
 }

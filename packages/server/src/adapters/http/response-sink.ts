@@ -1,7 +1,7 @@
 /**
- * Writes a peer stream as a chunked response body. Chunks are framed here because Node passes the size, data and CRLF
- * to the socket separately, and only at the end of the event loop turn. That turn may continue with a WAL fsync, which
- * should run in parallel with the peer's.
+ * Writes a peer stream as a chunked response body. This module frames the chunks itself, because Node passes a chunk's size, data
+ * and CRLF to the socket separately, and only at the end of the event loop turn. The rest of that turn may include a WAL fsync,
+ * which should run in parallel with the peer's fsync.
  */
 import type { ServerResponse } from "node:http";
 import type { Socket } from "node:net";

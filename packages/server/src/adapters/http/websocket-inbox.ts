@@ -13,7 +13,7 @@ import { unreservedBytesMax } from "./http1-body.ts";
 /** Size in bytes of the header and mask of a client's ping or pong frame. */
 const controlHeaderBytes = 6;
 
-/** The limits of one incoming message. */
+/** The size and time limits for each incoming WebSocket message, and the dependencies that enforce them. */
 export interface InboxOptions {
   readonly clock: Clock;
   readonly uploadPool: UploadPool | undefined;
@@ -40,7 +40,8 @@ export class WebSocketInbox implements AsyncIterable<Uint8Array> {
   attach(webSocket: WebSocket, socket: Duplex): void {
     this.#webSocket = webSocket;
 
-    // The library reports only complete messages, so a chunk is counted before it is parsed, and the remainder is checked afterwards.
+    // The `ws` library reports only complete messages. So count each chunk before `ws` parses it, and afterwards check the size of the
+    // message that is still incomplete.
     socket.prependListener("data", (chunk: Buffer) => this.#count(chunk.length));
     socket.on("data", () => this.#limitUpload(socket));
     for (const event of ["ping", "pong"])

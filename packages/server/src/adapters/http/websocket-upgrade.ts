@@ -24,8 +24,9 @@ export interface UpgradeOptions extends InboxOptions {
 }
 
 /**
- * Returns the request class with which `node:http` emits `upgrade` only for WebSocket handshakes on these paths. Other offers, such as
- * the `h2c` of curl and Java, must stay ordinary requests with a body. Node 20 has no `shouldUpgradeCallback`.
+ * Returns an `IncomingMessage` subclass that makes `node:http` emit `upgrade` only for WebSocket handshakes on `paths`. Other
+ * upgrade offers, such as the `h2c` offer of curl and Java, must stay ordinary requests with a body. A subclass is needed because
+ * Node 20 has no `shouldUpgradeCallback`.
  */
 export function requestClassFor(paths: RegExp): typeof IncomingMessage {
   // A WeakSet replaces a private field, because the base constructor assigns `upgrade` before private fields exist.
@@ -72,7 +73,7 @@ export async function serveWebSocket(message: IncomingMessage, options: UpgradeO
   const webSocket = completeHandshake(message, { ...options, protocol: headers["Sec-WebSocket-Protocol"] });
   if (webSocket === undefined) return;
 
-  // After a protocol error the library sends the close frame itself.
+  // After a protocol error, the `ws` library sends the close frame itself.
   webSocket.on("error", () => request.leave());
   webSocket.once("message", options.onFirstMessage);
   respondToPings(webSocket);
@@ -104,7 +105,8 @@ function completeHandshake(
     maxPayload: limits.bodyBytesMax,
   });
 
-  // Pass `ws` only the chosen subprotocol: it selects the first offer, and rejects some that etcd accepts, such as `Bearer TOKEN`.
+  // Pass only the chosen subprotocol to `ws`, because `ws` selects the first one offered, and rejects some that etcd accepts, such as
+  // `Bearer TOKEN`.
   message.headers = { ...message.headers, "sec-websocket-protocol": protocol };
 
   let accepted: WebSocket | undefined;

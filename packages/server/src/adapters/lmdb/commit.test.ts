@@ -23,7 +23,7 @@ async function tried(faults: (string | undefined)[]): Promise<{ writes: number; 
   }
 }
 
-test("a commit that fails because of LMDB's free list is retried once", async () => {
+test("a commit that fails because of lmdb's free list bug is retried once", async () => {
   assert.deepEqual(await tried([listFault, undefined]), { writes: 2, cause: undefined });
   assert.deepEqual(await tried([listFault, listFault]), { writes: 2, cause: listFault });
 });

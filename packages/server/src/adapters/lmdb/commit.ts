@@ -30,7 +30,7 @@ export function declareCommitTimes(metrics: Metrics): CommitTimes {
   return { spillSeconds: step("spill"), writeSeconds: step("write") };
 }
 
-/** Calls `write` to queue writes, and resolves when they are durable; rejects when they never will be. */
+/** Calls `write` to queue writes, and resolves when they are durable. Rejects if the commit fails. */
 export async function committed(write: () => ReadonlySet<Commit>, times?: CommitTimes): Promise<void> {
   const failure = await failureOf(write, times);
   if (failure === undefined) return;
@@ -39,7 +39,10 @@ export async function committed(write: () => ReadonlySet<Commit>, times?: Commit
   if (last !== undefined) throw new Error("the backend commit failed", { cause: last });
 }
 
-/** Calls `write`, and returns its error or undefined. It awaits every promise, because an unhandled rejection would end the process. */
+/**
+ * Calls `write`, waits for its commits, and returns the error of a failed one, or undefined. It awaits every commit, because an
+ * unhandled rejection would end the process.
+ */
 async function failureOf(write: () => ReadonlySet<Commit>, times: CommitTimes | undefined): Promise<unknown> {
   const startedMs = performance.now();
   const commits = write();

@@ -1,13 +1,14 @@
 /**
- * Compression of record payloads: the uncompressed size in 4 bytes little endian, then one LZ4 block
- * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). lz4-napi compresses. Its decompressor allocates a buffer for each call,
- * so it takes 1.5 times as long as `decompress`, which decodes into the reader's buffer.
+ * Compresses record payloads. The format is the uncompressed size in 4 bytes, little endian, followed by one LZ4 block
+ * (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). The lz4-napi library is used only to compress. Its decompressor
+ * allocates a buffer for each call, so it takes 1.5 times as long as this module's `decompress`, which decodes into the reader's
+ * buffer.
  */
 import { nativeLibrary } from "../os/native-libraries.ts";
 
 /**
- * The store size from which writes are compressed. A smaller store would save little space, and every list would be
- * slower (ADR 0019).
+ * The store size from which writes are compressed. In a smaller store, compression would save little space, and would slow down
+ * every range request (ADR 0019).
  */
 export const compressionFromBytes = 256 * 1024 * 1024;
 /** Maximum size in bytes of a payload that is compressed; a larger one would block the event loop on every read. */
@@ -40,12 +41,12 @@ export function compress(payload: Uint8Array): Uint8Array | undefined {
     const compressed = nativeLibrary("lz4-napi").compressSync(bytes);
     return compressed.length <= ratioMax * payload.length ? compressed : undefined;
   } catch {
-    // Loading the library needs a free file descriptor. Compression only saves space, so it must not fail a commit.
+    // Loading the library can fail for lack of a free file descriptor. Compression only saves space, so that must not fail a commit.
     return undefined;
   }
 }
 
-/** Recognizes encrypted and already compressed data in a fiftieth of the time that trying to compress it takes. */
+/** Returns whether a payload looks encrypted or already compressed. The check takes a fiftieth of the time of trying to compress it. */
 function looksRandom(payload: Uint8Array): boolean {
   const step = Math.floor(payload.length / sample.bytes);
   let distinct = 0;

@@ -1,8 +1,9 @@
 /**
  * One open LMDB environment: a directory with a data file that has been verified or has just been written.
  *
- * Commits are LMDB's plain ones: pages, fdatasync, then the meta page with a synchronous write. lmdb's `overlappingSync` is off. It
- * publishes a transaction before its fsync and syncs again on close, which corrupts the file when the first fsync has failed.
+ * Commits use LMDB's standard protocol: write the pages, fdatasync, then write the meta page synchronously. lmdb's
+ * `overlappingSync` option is off, because it publishes a transaction before its fsync and syncs again on close, which corrupts
+ * the file if the first fsync has failed.
  */
 
 import { closeSync, openSync } from "node:fs";
@@ -15,7 +16,7 @@ import { withRealImmediate } from "../os/real-timers.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
 
-/** One LMDB database; lmdb's types leave out the options of `getBinaryFast` and `put`. */
+/** One LMDB database. The type is redeclared because lmdb's own types leave out the options of `getBinaryFast` and `put`. */
 type Bytes = Omit<Database<Uint8Array, Uint8Array>, "getBinaryFast" | "put"> & {
   put(key: Uint8Array, value: Uint8Array, options?: { readonly append: boolean }): Promise<boolean>;
   getBinaryFast(key: Uint8Array, options?: { readonly transaction?: Transaction }): Uint8Array | undefined;
@@ -27,7 +28,10 @@ type Root = RootDatabase<Uint8Array, Uint8Array> & { isOperational(): boolean };
 export interface Environment {
   readonly root: Root;
   readonly databases: ReadonlyMap<string, Bytes>;
-  /** Map from a bucket to a second, zero-copy handle to its main database, for scans: see `openLending`. */
+  /**
+   * Map from a bucket to a second handle to its main database. Scans use that handle because it does not copy values: see
+   * `openLending`.
+   */
   readonly lending: ReadonlyMap<string, Database<Uint8Array, Uint8Array>>;
   /** Path of the data file, for error messages. */
   readonly file: string;
@@ -102,7 +106,7 @@ export function openEnvironment(directory: string): Environment {
   };
   const root = lmdb.open<Uint8Array, Uint8Array>(directory, options) as Root;
   const open = (name: string): [string, Bytes] => [name, root.openDB({ ...encodings, name }) as unknown as Bytes];
-  // All handles are opened now: later, that would block the event loop until the commit in flight is synced.
+  // Open all handles now, because opening one later would block the event loop until the commit in flight is synced.
   return root.transactionSync(() => ({
     root,
     file,
@@ -111,7 +115,10 @@ export function openEnvironment(directory: string): Environment {
   }));
 }
 
-/** Throws the system's error (EMFILE, EACCES, EROFS) where LMDB could not open its files: lmdb crashes when an open fails. */
+/**
+ * Throws the system error (EMFILE, EACCES, EROFS) if LMDB would be unable to open its files. This check comes first because the
+ * lmdb library crashes when an open fails.
+ */
 function assertOpenable(directory: string): void {
   const descriptors: number[] = [];
   try {
@@ -132,8 +139,8 @@ export async function assertSpace(
 }
 
 /**
- * Opens a second, read-only handle for scans. Its keys and values are views of lmdb's buffers, valid until the next entry, at a fifth
- * of the cost of copies. Opening takes LMDB's write lock.
+ * Opens a second, read-only handle for scans. The keys and values that it returns are views of lmdb's buffers, which are valid
+ * only until the next entry is read, and cost a fifth as much as copies. Opening the handle takes LMDB's write lock.
  */
 function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): Database<Uint8Array, Uint8Array> {
   const keys = new Lender();
@@ -150,13 +157,16 @@ function openLending(root: RootDatabase<Uint8Array, Uint8Array>, name: string): 
       encode: () => {
         throw new Error("a read-only handle is written to");
       },
-      // The buffer is larger than the value, regardless of its `length` property.
+      // `source` is a buffer that is larger than the value, whatever `source.length` says, so take only the first `length` bytes.
       decode: (source: Uint8Array, length: number) => values.view(source, 0, length),
     },
   } as DatabaseOptions);
 }
 
-/** Creates buffer views, and reuses the last one while it fits, since neighbouring entries often have the same size. */
+/**
+ * Creates views of a buffer. It reuses the previous view if the buffer, offset and length are the same, since neighbouring entries
+ * often have the same size.
+ */
 class Lender {
   #source: Uint8Array | undefined;
   #start = 0;

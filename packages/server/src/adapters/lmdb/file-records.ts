@@ -1,4 +1,7 @@
-/** Reads records of bucket "key" from a store's file on any thread. It shares nothing with LMDB, so its thread may end at any time. */
+/**
+ * Reads records of the "key" bucket from a store's file, on any thread. The reader shares no state with LMDB, so its thread may
+ * end at any time.
+ */
 import { buckets } from "../../ports/index.ts";
 import { FileLookup } from "./file/index.ts";
 import { decodeValue } from "./record-decoder.ts";
@@ -15,8 +18,8 @@ export class FileRecords {
   }
 
   /**
-   * Returns a verified record, which is valid until the next read. Returns undefined on any failure: the store's owner must then read the
-   * record itself, which reveals whether the store is corrupt.
+   * Returns a record whose checksum is verified. The result is valid until the next read. Returns undefined on any failure. The
+   * store's owner must then read the record through LMDB, which reveals whether the store is corrupt.
    */
   read(key: Uint8Array): Uint8Array | undefined {
     try {

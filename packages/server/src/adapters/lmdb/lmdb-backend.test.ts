@@ -30,7 +30,7 @@ const generationsIn = (path: string) => readdirSync(path).filter((name) => name 
 
 for (const { name, run } of backendContract) test(`LmdbBackend ${name}`, () => run(open, assert));
 
-test("a nearly empty LmdbBackend fits into a quota of 13 pages, regardless of its history", async () => {
+test("a nearly empty LmdbBackend, minus its spareBytes, fits into a quota of 13 pages, even after commits and a defragmentation", async () => {
   const { backend } = await open();
   const writeAndCommit = async () => {
     for (const bucket of [buckets.key, buckets.alarm, buckets.meta])
@@ -99,7 +99,7 @@ test("LmdbBackend reads a view without the write lock, which a commit holds duri
   await backend.close();
 });
 
-test("LmdbBackend keeps views of more commits open than LMDB has reader slots by default", async () => {
+test("LmdbBackend can keep views of 140 different commits open, which is more than LMDB's default number of reader slots", async () => {
   const { backend } = await open();
   const views = [];
   for (let n = 0; n < 140; n++) {
@@ -178,7 +178,7 @@ test("LmdbBackend never reports more bytes in use than its size, even during a c
   await backend.close();
 });
 
-test("LmdbBackend grows far beyond its first map size", async () => {
+test("LmdbBackend grows far beyond the initial size of its memory map", async () => {
   const { backend } = await open();
   for (let round = 0; round < 8; round++) {
     for (let n = 0; n < 64; n++) backend.put(buckets.key, Uint8Array.of(round, n), new Uint8Array(64 * 1024).fill(n));

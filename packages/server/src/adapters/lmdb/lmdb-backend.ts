@@ -47,19 +47,25 @@ import { type StoreFileOptions, writeStoreFile } from "./write-store-file.ts";
 const everything: SliceRange = { start: new Uint8Array(0), limit: Number.POSITIVE_INFINITY };
 const scanSliceEntries = 1000;
 const checkRetryMs = 1000;
-/** File size from which a received store is compressed. It is low, because a store larger than the leader's could exceed the quota. */
+/**
+ * File size from which a store received from the leader is compressed. The threshold is low, because a copy that is larger than
+ * the leader's store could exceed the quota.
+ */
 const receivedCompressionFromBytes = 32 * 1024 * 1024;
 
 /** The file sizes at which a store changes its behaviour; tests lower them. */
 export type StoreThresholds = VerifyOptions & StoreFileOptions;
 const defaultThresholds: StoreThresholds = { largeFromBytes: 64 * 1024 * 1024, compressionFromBytes };
 
-/** The backend in a directory of its own; `LmdbBackend.open` acquires it, `close` releases it. */
+/**
+ * A backend that stores its data with LMDB in a dedicated directory. `LmdbBackend.open` acquires the directory, and `close`
+ * releases it.
+ */
 export class LmdbBackend implements Backend {
   /**
-   * Number of bytes of the file that are exempt from the quota.
-   * LMDB copies each changed page and keeps the old one for two more commits, so a nearly empty store has about twenty
-   * pages. That matters only with quotas of a few pages, which people set to try the alarm.
+   * Number of bytes of the file that are exempt from the quota. LMDB copies each changed page and keeps the old one for two more
+   * commits, so even a nearly empty store has about twenty pages. The exemption matters only for quotas of a few pages, which
+   * people set to try out the NOSPACE alarm.
    */
   readonly spareBytes = 64 * 1024;
   readonly replacements: Replacements;
@@ -96,12 +102,13 @@ export class LmdbBackend implements Backend {
   /** The background check of a large store's overflow pages; undefined when none is running. */
   #check: { readonly done: Promise<void>; readonly stop: AbortController } | undefined;
 
-  /** Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` when it is damaged. */
+  /** Opens the store in a directory, creating or migrating it as needed. Throws `StoreCorruptionError` if the store is corrupt. */
   static open(path: string, times?: CommitTimes, thresholds = defaultThresholds): LmdbBackend {
     const backend = new LmdbBackend(path, times, thresholds);
     try {
       removeUncommitted(backend.#environment);
-      // A corrupt key would look like a missing one. The two large buckets are scanned by their owners at every start.
+      // Scan the small buckets to verify them, because a corrupt key would otherwise look like a missing one. The two large buckets
+      // are scanned by their owners at every start.
       for (const bucket of allBuckets)
         if (bucket !== buckets.key && bucket !== buckets.v2) backend.scan(bucket, () => {});
     } catch (error) {
@@ -159,7 +166,8 @@ export class LmdbBackend implements Backend {
     const stats = statsOf(this.#environment.root);
     let pages = metaPages + pagesOf(stats) + pagesOf(stats.free);
     for (const database of this.#environment.databases.values()) pages += pagesOf(statsOf(database));
-    // The page counts may already include the commit in flight, the cached size does not.
+    // Cap the result at the file size, because the page counts may already include the commit in flight, whereas the cached size does
+    // not.
     return Math.min(this.sizeBytes, pages * pageBytes);
   }
 
@@ -182,7 +190,8 @@ export class LmdbBackend implements Backend {
 
   scan(bucket: Bucket, visit: VisitEntry, options: Pick<SliceRange, "omitsValues"> = {}): void {
     this.#assertReadable();
-    // A small store reads its values anyway, so that damage stops the start and not a later request.
+    // A small store ignores `omitsValues` and reads the values anyway, so that corruption is detected at startup instead of by a later
+    // request.
     const omitsValues = options.omitsValues === true && this.sizeBytes >= this.#thresholds.largeFromBytes;
     if (!this.#overlay.holds(bucket)) return void this.#reader.scan(bucket, { ...everything, omitsValues }, visit);
     for (let { start } = everything; ; ) {
@@ -248,7 +257,7 @@ export class LmdbBackend implements Backend {
       scan: (bucket, range, visit) => reader.scan(bucket, range, visit),
       close: () => {
         if (!this.#views.delete(closing)) return;
-        // A closed environment has ended its transactions itself.
+        // If the environment is already closed, it has ended this transaction itself.
         if (root.isOperational()) transaction.done();
         closed();
       },
@@ -336,7 +345,10 @@ export class LmdbBackend implements Backend {
     return done;
   }
 
-  /** Calls `write` to create the next generation and `swap` to activate it. Removes the new directory if either fails. */
+  /**
+   * Calls `write` to create the next generation of the store's directory, and `swap` to activate it. Removes the new directory if
+   * either fails.
+   */
   async #withNextGeneration(
     write: (directory: string) => Promise<void>,
     swap: (environment: Environment, directory: string) => Promise<void>,
@@ -352,7 +364,10 @@ export class LmdbBackend implements Backend {
     }
   }
 
-  /** Opens an environment for `swap`, and closes it unless `swap` has activated it. */
+  /**
+   * Opens the LMDB environment in `directory` and passes it to the `swap` callback. Closes it afterwards, unless `swap` has made
+   * it the active one.
+   */
   async #withEnvironment(directory: string, swap: (environment: Environment) => Promise<void>): Promise<void> {
     const environment = openEnvironment(directory);
     try {
@@ -391,7 +406,10 @@ export class LmdbBackend implements Backend {
     onSwapped?.();
   }
 
-  /** Closes and removes an environment once its views are closed. Commits do not wait for the removal, but the next `#exchange` does. */
+  /**
+   * Closes and removes an environment once its views are closed. Commits do not wait for the removal, but the next defragmentation
+   * or replacement (`#exchange`) does.
+   */
   #retire(environment: Environment, path: string): void {
     const gone = Promise.all([...this.#views, this.#check?.done])
       .then(() => removeStore(path, () => environment.root.close()))
@@ -399,7 +417,10 @@ export class LmdbBackend implements Backend {
     this.#retired.add(gone);
   }
 
-  /** Runs the check to completion. Retries failures unrelated to the file, such as running out of descriptors. */
+  /**
+   * Runs the check of the overflow pages to completion. Retries after failures that are unrelated to the file's content, such as
+   * running out of file descriptors.
+   */
   async #runCheck(check: OverflowCheck, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
@@ -418,7 +439,7 @@ export class LmdbBackend implements Backend {
     if (this.#failure !== undefined) throw this.#failure;
     for (let staged = stageLast(this.#beforeCommit); staged !== true; staged = stageLast(this.#beforeCommit))
       await (staged === false ? nextTurn() : staged);
-    // An entry that hit the corruption while it was applied may be partly staged.
+    // Refuse to commit after corruption was found: the entry that hit it while being applied may be only partly staged.
     if (this.#corruption !== undefined) throw this.#corruption;
     const layer = this.#overlay.freeze();
     const { stagedBytes } = this;

@@ -28,7 +28,7 @@ export const databaseNames: readonly string[] = [manifestDatabase, ...allBuckets
 const format = 2;
 const checksumBytes = 4;
 
-/** Returns the sums of a store without records. */
+/** Returns the checksum sums of a store without records: 0 for every bucket. */
 export function emptySums(): ChecksumSums {
   return Object.fromEntries(allBuckets.map((bucket) => [bucket, 0])) as ChecksumSums;
 }

@@ -1,9 +1,12 @@
 /**
- * Decides when pages are loaded one by one, ahead of LMDB. For a fault in its memory map the kernel reads the whole readahead window, often
- * hundreds of KiB; a cached page causes none. Full scans need readahead, so it stays on, and two kinds of reads avoid it:
+ * Decides when to load pages one by one, before LMDB reads them. On a page fault in LMDB's memory map, the kernel reads the whole
+ * readahead window, often hundreds of KiB. A page that is already cached causes no such read. Readahead stays on because full
+ * scans need it, and two kinds of reads avoid it by prefetching:
  *
- * - `ColdReads`: a list reads records from all over the file, and would transfer a hundred times its size if the file is not cached.
- * - `LeafPrefetcher`: a scan of heads would transfer the bodies between them: 21 GB for 0.6 GB of leaves, with 5,000,000 values of 4 KiB.
+ * - `ColdReads`: a range request reads records from all over the file. If the file is not cached, readahead would transfer a
+ *   hundred times the size of those records.
+ * - `LeafPrefetcher`: in a scan of the record heads, readahead would also transfer the bodies between them. With 5,000,000 values
+ *   of 4 KiB, that is 21 GB for 0.6 GB of leaves.
  */
 import { totalmem } from "node:os";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -55,13 +58,13 @@ export class ColdReads {
     return this.#fastReads < fastReadsMax;
   }
 
-  /** Records the end of the read. */
+  /** Records the end of the read that `begin` started, and updates the count of consecutive fast reads. */
   end(): void {
     if (this.#isLarge) this.#fastReads = this.#parts.nowMs() - this.#beganMs > slowMs ? 0 : this.#fastReads + 1;
   }
 }
 
-/** Loads the leaves of one bucket's heads into the page cache, just before a scan reaches them. */
+/** Loads the leaf pages of one bucket's main database (the record heads) into the page cache, just before a scan reaches them. */
 export class LeafPrefetcher {
   readonly #environment: Environment;
   readonly #bucket: Bucket;

@@ -1,4 +1,4 @@
-/** The stores that wait in a store's directory to be installed: see `Replacements` and `store-directory.ts`. */
+/** Manages the received stores that wait in the store directory until they are installed. See `Replacements` and `store-directory.ts`. */
 import { mkdir, readdir, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { type BackendPair, StoreCorruptionError } from "../../ports/index.ts";

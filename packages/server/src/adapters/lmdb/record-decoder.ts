@@ -17,21 +17,24 @@ import {
   uint32At,
 } from "./record-format.ts";
 
-/** The shared buffer in which values are assembled; a larger value gets its own. Its pages take no memory until they are used. */
+/**
+ * The shared buffer in which values are assembled. A value that does not fit gets a buffer of its own. The shared buffer's pages
+ * take no memory until they are used.
+ */
 const assembled = workspaceOf(2 * 1024 * 1024);
 const compressed = workspaceOf(compressedBytesMax + slackBytes);
-/** A copy of the head, because looking up the body overwrites lmdb's buffer. */
+/** A buffer for a copy of the head. The copy is needed because looking up the body overwrites lmdb's buffer. */
 const keptHead = new Uint8Array(pageBytes);
 const noBytes = new Uint8Array(0);
 
-/** Identifies a record, and finds its body. */
+/** The bucket and key of a record, and a function that looks up its body. */
 export interface RecordSource {
   readonly bucket: Bucket;
   readonly key: Uint8Array;
   bodyOf(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
 }
 
-/** Returns the value of a record. */
+/** Returns the value of a record, or undefined if the record is corrupt. */
 export function decodeValue(head: Uint8Array, source: RecordSource): Uint8Array | undefined {
   const checksum = storedChecksum(head);
   const layout = layoutOf(head);
@@ -40,7 +43,10 @@ export function decodeValue(head: Uint8Array, source: RecordSource): Uint8Array 
   return value !== undefined && checksumOf(source.bucket, source.key, value) === checksum ? value : undefined;
 }
 
-/** Returns the outline of an outlined record, without reading its body, and the value of any other. */
+/**
+ * For a record in an outlined layout, returns its outline (the KeyValue without its value) without reading the body. For any other
+ * record, returns the whole value.
+ */
 export function decodeOutline(head: Uint8Array, source: RecordSource): Uint8Array | undefined {
   const layout = layoutOf(head);
   if (layout === layouts.whole || layout === layouts.split) return decodeValue(head, source);

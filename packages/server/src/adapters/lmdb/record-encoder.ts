@@ -77,14 +77,20 @@ export class RecordEncoder {
   }
 }
 
-/** Returns how many of `bytes` go into the body: as many as fill whole pages or half a leaf, or all if the tail would be too long. */
+/**
+ * Returns how many of a value's `bytes` go into the body: as many as fill whole overflow pages or, for a smaller value, half a
+ * leaf page. If the rest (the tail) would be too long for the head, all bytes go into the body.
+ */
 function bodyBytesOf(bytes: number, room: { readonly inlineBytes: number; readonly tailBytesMax: number }): number {
   const fullPages = Math.floor((pageHeadBytes + bytes) / pageBytes);
   const bodyBytes = fullPages === 0 ? Math.min(room.inlineBytes, bytes) : fullPages * pageBytes - pageHeadBytes;
   return bytes - bodyBytes <= room.tailBytesMax ? bodyBytes : bytes;
 }
 
-/** Returns where the value field of an encoded KeyValue lies, with its tag and length; undefined for any other bytes. */
+/**
+ * Returns the byte range of the value field in an encoded KeyValue, including its tag and length. Returns undefined if the bytes
+ * are not a KeyValue with that field.
+ */
 function valueFieldOf(record: Uint8Array): { start: number; end: number; valueBytes: number } | undefined {
   let at = 0;
   const varint = () => {
@@ -107,7 +113,7 @@ function valueFieldOf(record: Uint8Array): { start: number; end: number; valueBy
   const start = at;
   if (record[at++] !== tags.value) return undefined;
   const valueBytes = varint();
-  // Readers compute the size of the field from that of the value, so its length must have the shortest encoding.
+  // Readers compute the field's size from the value's size, so the length prefix must use the shortest varint encoding.
   const isShortest = record[at - 1] !== 0;
   return isShortest && at + valueBytes <= record.length ? { start, end: at + valueBytes, valueBytes } : undefined;
 }

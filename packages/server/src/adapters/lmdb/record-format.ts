@@ -29,7 +29,10 @@ export const outlinedHead = {
   payloadOffset: 15,
   outline: 17,
 } as const;
-/** Values of the layout byte. The last three are outlined; `compressedInline` has no body. */
+/**
+ * Values of a head's layout byte. The last three are the outlined layouts, which store the KeyValue's value apart from its other
+ * fields. A `compressedInline` record has no body.
+ */
 export const layouts = { whole: 1, split: 2, outlined: 3, compressed: 4, compressedInline: 5 } as const;
 /** All buckets, in no particular order. */
 export const allBuckets: readonly Bucket[] = Object.values(buckets);
@@ -43,10 +46,10 @@ const nameChecksums = Object.fromEntries(
   allBuckets.map((name) => [name, updateCrc32c(0, new TextEncoder().encode(name), 0, name.length)]),
 ) as Record<Bucket, number>;
 
-/** The two LMDB values of one record. */
+/** The LMDB values in which one record is stored: a head, and possibly a body. */
 export interface StoredRecord {
   readonly head: Uint8Array;
-  /** Undefined when the head holds the whole record. */
+  /** The part of the record that is stored in the body database. Undefined if the head holds the whole record. */
   readonly body: Uint8Array | undefined;
 }
 
@@ -66,7 +69,10 @@ export function uint32At(head: Uint8Array, at: number): number {
   return (head[at]! | (head[at + 1]! << 8) | (head[at + 2]! << 16) | (head[at + 3]! << 24)) >>> 0;
 }
 
-/** Returns the length of the KeyValue's value that the outline in a head leaves out; 0 for the other layouts. */
+/**
+ * Returns the size of the KeyValue's value, which the outline in this head omits. Returns 0 if the record's layout is not an
+ * outlined one.
+ */
 export function omittedBytesOf(head: Uint8Array): number {
   return layoutOf(head)! >= layouts.outlined ? uint32At(head, outlinedHead.valueSize) : 0;
 }
@@ -76,7 +82,7 @@ export function layoutOf(head: Uint8Array): number | undefined {
   return head[headerBytes - 1];
 }
 
-/** Returns whether the record of a head has a body. */
+/** Returns whether the record with this head also has a body. */
 export function hasBody(head: Uint8Array): boolean {
   const layout = layoutOf(head);
   return layout !== layouts.whole && layout !== layouts.compressedInline;

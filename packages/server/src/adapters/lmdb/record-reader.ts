@@ -29,7 +29,7 @@ const keyDatabases = [buckets.key, bodyDatabases[buckets.key]];
 let slab = new Uint8Array(slabBytes);
 let slabUsed = 0;
 
-/** The transaction to read from, and the handler for corruption. */
+/** Options of a `RecordReader`: the transaction to read from, and the handler for corruption. */
 export interface RecordReaderOptions {
   /** The read transaction to use. Without one, each read sees the latest commit. */
   readonly transaction?: Transaction;
@@ -93,7 +93,7 @@ export class RecordReader {
     prefetcher?.begin(range.start);
     return this.#scanHeads(bucket, range, (lentKey, head) => {
       prefetcher?.reach(lentKey);
-      // Looking up the body overwrites the buffer of the key.
+      // Copy the key if the body must be read, because looking up the body overwrites the key's buffer.
       const readsBody = decode === decodeValue ? hasBody(head) : layoutOf(head) === layouts.split;
       const key = readsBody ? copied(lentKey) : lentKey;
       const omittedBytes = decode === decodeOutline ? omittedBytesOf(head) : 0;
@@ -103,7 +103,10 @@ export class RecordReader {
     });
   }
 
-  /** Visits verified records as they are stored; the visitor may keep the key. The return value is as for `scan`. */
+  /**
+   * Verifies each record in a range and visits it in its stored form (head and body). The visitor may keep the key. Returns the
+   * key to resume from, as `scan` does.
+   */
   scanStored(
     bucket: Bucket,
     range: SliceRange,
@@ -118,7 +121,10 @@ export class RecordReader {
     });
   }
 
-  /** Calls `read` for each head in a range. `read` must return a still valid key, and the bytes to count toward `bytesMax`. */
+  /**
+   * Calls `read` with the key and head record of each entry in a range. `read` must return the key in a form that stays valid, and
+   * the number of bytes to count toward `bytesMax`. Returns the key to continue from if a limit was reached.
+   */
   #scanHeads(
     bucket: Bucket,
     { start, end: wantedEnd, limit, bytesMax }: SliceRange,
@@ -164,7 +170,7 @@ export class RecordReader {
   };
 }
 
-/** Returns a copy. Small copies share a slab, so that about a dozen need only one allocation. */
+/** Returns a copy of the bytes. Small copies share a slab, so that one allocation serves about a dozen of them. */
 function copied(bytes: Uint8Array): Uint8Array {
   if (bytes.length > slabValueBytesMax) return bytes.slice();
   if (slabUsed + bytes.length > slabBytes) {
@@ -177,7 +183,10 @@ function copied(bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-/** Returns a plain view of exactly `length` bytes: lmdb's shared buffer is larger than its `length` says, and `Buffer` must not leak out. */
+/**
+ * Returns a plain `Uint8Array` view of exactly `buffer.length` bytes. This is needed because lmdb's shared buffer is larger than
+ * its `length` says, and because callers must not receive a `Buffer`.
+ */
 function plain(buffer: Uint8Array): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.length);
 }

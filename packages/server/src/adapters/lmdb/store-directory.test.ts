@@ -94,7 +94,7 @@ test("a store of format 1 is migrated completely, and a marker file keeps older 
   }
 });
 
-test("whichever file operation a migration is killed at, the next start completes the migration", async (t) => {
+test("a migration that is killed at any of its file operations is completed at the next start", async (t) => {
   const { path, content } = await writeFormat1(5);
   const states: string[] = [];
   const steps: string[] = [];

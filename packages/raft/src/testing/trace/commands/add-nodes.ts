@@ -12,7 +12,7 @@ interface Start {
   first: Snapshot;
 }
 
-/** Options that set one field of the configuration. */
+/** The options of `add-nodes` that each set one field of the node's configuration. */
 const configOptions: Record<string, (config: TraceConfig, value: string) => void> = {
   inflight: (config, value) => {
     config.maxInflightMsgs = parseCount(value);

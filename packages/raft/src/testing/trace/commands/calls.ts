@@ -1,11 +1,11 @@
-// Commands that call one method of one node.
+// The trace commands that each call one `RawNode` method on one node.
 
 import { argumentValue, firstNodeId, nodeIds, parseBool, parseCount } from "../arguments.ts";
 import type { TraceEnvironment } from "../environment.ts";
 import type { TraceCase } from "../trace-file.ts";
 import type { Command } from "./command.ts";
 
-/** Runs the command `campaign ID`. */
+/** Runs the trace command `campaign ID`, which makes a node start an election. */
 export const campaign: Command = (environment, of) => {
   environment.node(firstNodeId(of)).raw.campaign();
   return undefined;
@@ -24,7 +24,7 @@ export const transferLeadership: Command = (environment, of) => {
   return undefined;
 };
 
-/** Runs the command `report-unreachable A B`. */
+/** Runs the trace command `report-unreachable A B`, which reports to node A that node B is unreachable. */
 export const reportUnreachable: Command = (environment, of) => {
   const [on, reported, ...more] = nodeIds(of.args);
   if (on === undefined || reported === undefined || more.length > 0) {
@@ -34,7 +34,7 @@ export const reportUnreachable: Command = (environment, of) => {
   return undefined;
 };
 
-/** Runs the command `report-snapshot A B ok=true|false`. */
+/** Runs the trace command `report-snapshot A B ok=true|false`, which reports to node A whether its snapshot reached node B. */
 export const reportSnapshot: Command = (environment, of) => {
   const [on, reported] = nodeIds(of.args);
   if (on === undefined || reported === undefined) throw new SyntaxError(`expected two nodes: ${of.directive}`);
@@ -42,18 +42,18 @@ export const reportSnapshot: Command = (environment, of) => {
   return undefined;
 };
 
-/** Runs the command `read-index ID text`. */
+/** Runs the trace command `read-index ID text`, which requests a read index on node ID with the text as its context. */
 export const readIndex: Command = (environment, of) => {
   environment.node(firstNodeId(of)).raw.readIndex(new TextEncoder().encode(of.args[1]?.key ?? ""));
   return undefined;
 };
 
-/** Runs the command `tick-election ID`. */
+/** Runs the trace command `tick-election ID`, which ticks a node for one election timeout. */
 export const tickElection: Command = (environment, of) => {
   return ticks(environment, of, environment.node(firstNodeId(of)).config.electionTick);
 };
 
-/** Runs the command `tick-heartbeat ID`. */
+/** Runs the trace command `tick-heartbeat ID`, which ticks a node for one heartbeat interval. */
 export const tickHeartbeat: Command = (environment, of) => {
   return ticks(environment, of, environment.node(firstNodeId(of)).config.heartbeatTick);
 };
@@ -63,7 +63,7 @@ function ticks(environment: TraceEnvironment, of: TraceCase, count: number): und
   for (let i = 0; i < count; i++) raw.tick();
 }
 
-/** Runs the command `set-randomized-election-timeout ID timeout=T`. */
+/** Runs the trace command `set-randomized-election-timeout ID timeout=T`, which fixes a node's election timeout at T ticks. */
 export const setElectionTimeout: Command = (environment, of) => {
   environment.node(firstNodeId(of)).raw.pinElectionTimeout(parseCount(argumentValue(of, "timeout")));
   return undefined;

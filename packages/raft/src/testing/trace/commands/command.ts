@@ -1,7 +1,7 @@
-// The type of an interaction trace's commands: each changes the environment, prints output, and may fail with a message.
+// The function type of a trace command. A command changes the environment, prints output, and may fail with a message.
 
 import type { TraceEnvironment } from "../environment.ts";
 import type { TraceCase } from "../trace-file.ts";
 
-/** Runs one command; returns the text of an error, or undefined. */
+/** A function that runs one command of a trace file. It returns an error message, or undefined on success. */
 export type Command = (environment: TraceEnvironment, of: TraceCase) => string | undefined;

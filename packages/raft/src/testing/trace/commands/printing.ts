@@ -1,4 +1,4 @@
-// Commands that print the state of nodes.
+// The trace commands that print the state of nodes.
 
 import { firstNodeId } from "../arguments.ts";
 import { roleNames } from "../describe.ts";

@@ -9,12 +9,15 @@ import type { Command } from "./command.ts";
 
 const nothing = { term: 0, vote: 0n, commit: 0 };
 
-/** Processes the Ready of each node, each under a heading when there are several. */
+/**
+ * Runs the trace command `process-ready IDs…`, which processes the Ready of each node. With several nodes, each one's output gets
+ * a heading.
+ */
 export const processReady: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "handling Ready", run: processReadyOf });
 };
 
-/** Work that is done for each of several nodes. */
+/** A task to run on each of several nodes, and the heading to print above its output. */
 export interface PerNode {
   heading: string;
   run: (environment: TraceEnvironment, node: TraceNode) => string | undefined;

@@ -8,17 +8,17 @@ import type { TraceNode } from "../trace-node.ts";
 import type { Command } from "./command.ts";
 import { forEachNode } from "./process-ready.ts";
 
-/** Performs one queued append of each node. */
+/** Runs the trace command `process-append-thread IDs…`, which performs one queued log write on each of the nodes. */
 export const processAppendThread: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "processing append thread", run: processAppendOf });
 };
 
-/** Performs one queued apply of each node. */
+/** Runs the trace command `process-apply-thread IDs…`, which applies one queued batch of entries on each of the nodes. */
 export const processApplyThread: Command = (environment, of) => {
   return forEachNode(environment, nodeIds(of.args), { heading: "processing apply thread", run: processApplyOf });
 };
 
-/** Performs the append that is queued first. */
+/** Performs the oldest log write in the node's append queue. */
 export function processAppendOf(environment: TraceEnvironment, node: TraceNode): string | undefined {
   const work = node.appendWork.shift();
   if (work === undefined) {
@@ -32,7 +32,7 @@ export function processAppendOf(environment: TraceEnvironment, node: TraceNode):
   return error;
 }
 
-/** Performs the apply that is queued first. */
+/** Applies the oldest batch of entries in the node's apply queue. */
 export function processApplyOf(environment: TraceEnvironment, node: TraceNode): string | undefined {
   const work = node.applyWork.shift();
   if (work === undefined) {

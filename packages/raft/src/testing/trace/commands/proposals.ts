@@ -9,7 +9,7 @@ import type { TraceArgument } from "../trace-file.ts";
 import type { TraceNode } from "../trace-node.ts";
 import type { Command } from "./command.ts";
 
-/** Runs the command `propose ID text`. */
+/** Runs the trace command `propose ID text`, which proposes the text on node ID. */
 export const propose: Command = (environment, of) => {
   const text = of.args[1];
   if (of.args.length !== 2 || text === undefined || text.values.length > 0) {

@@ -8,7 +8,7 @@ import { deliverTo } from "./deliver-messages.ts";
 import { type PerNode, processReadyOf, underHeading } from "./process-ready.ts";
 import { processAppendOf, processApplyOf } from "./process-storage.ts";
 
-/** One kind of work in a round, and the nodes that have it pending. */
+/** One phase of a `stabilize` round: a kind of work, and a function that tells whether a node has such work pending. */
 interface Phase extends PerNode {
   pending: (environment: TraceEnvironment, node: TraceNode) => boolean;
 }
@@ -42,7 +42,10 @@ const phases: readonly Phase[] = [
 /** Maximum number of rounds, far more than any trace needs. Without it, nodes that never become idle would print forever. */
 const maxRounds = 10_000;
 
-/** Runs rounds until the nodes are idle, optionally at another log level. */
+/**
+ * Runs the trace command `stabilize`, which delivers messages and processes work until the nodes are idle, optionally at another
+ * log level.
+ */
 export const stabilize: Command = (environment, of) => {
   const level = of.args.find(({ key }) => key === "log-level")?.values[0];
   const before = environment.output.level;

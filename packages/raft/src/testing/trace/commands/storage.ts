@@ -1,4 +1,4 @@
-// Commands about a node's log and snapshots.
+// The trace commands that act on a node's log and snapshots.
 
 import { MessageType, newMessage } from "../../../message.ts";
 import { firstNodeId, nodeIds } from "../arguments.ts";
@@ -7,7 +7,7 @@ import type { TraceEnvironment } from "../environment.ts";
 import { storageErrorTexts, type TraceNode } from "../trace-node.ts";
 import type { Command } from "./command.ts";
 
-/** Runs the command `compact ID INDEX`. */
+/** Runs the trace command `compact ID INDEX`, which compacts a node's log up to INDEX and prints the remaining log. */
 export const compact: Command = (environment, of) => {
   const index = of.args[1]?.key ?? "";
   if (!/^\d+$/.test(index)) return `strconv.ParseUint: parsing ${JSON.stringify(index)}: invalid syntax`;
@@ -15,7 +15,7 @@ export const compact: Command = (environment, of) => {
   return node.compact(Number(index)) ?? printLog(environment, node);
 };
 
-/** Runs the command `raft-log ID`. */
+/** Runs the trace command `raft-log ID`, which prints the log of a node. */
 export const raftLog: Command = (environment, of) => printLog(environment, environment.node(firstNodeId(of)));
 
 function printLog({ output }: TraceEnvironment, { storage }: TraceNode): string | undefined {
@@ -31,7 +31,7 @@ function printLog({ output }: TraceEnvironment, { storage }: TraceNode): string 
   return undefined;
 }
 
-/** Runs the command `send-snapshot FROM TO`. */
+/** Runs the trace command `send-snapshot FROM TO`, which queues a message with the snapshot of node FROM for node TO. */
 export const sendSnapshot: Command = (environment, of) => {
   const [from, to] = nodeIds(of.args);
   if (from === undefined || to === undefined) throw new SyntaxError(`expected two nodes: ${of.directive}`);

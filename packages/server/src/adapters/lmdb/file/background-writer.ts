@@ -1,6 +1,6 @@
 /**
- * Writes chunks to a file in order while the next ones are produced, and syncs periodically. Writing waits for a slow
- * disk, because an fsync of gigabytes would delay every fsync of the WAL.
+ * Writes chunks to a file in order while the next chunks are produced, and fsyncs periodically. On a slow disk, writing waits for
+ * these fsyncs, because one fsync of gigabytes would delay every fsync of the WAL.
  */
 import { ended } from "../../../lib/ended.ts";
 import type { DiskFile } from "../../../ports/index.ts";
@@ -17,7 +17,10 @@ export class BackgroundWriter {
   #synced = Promise.resolve();
   #unsyncedBytes = 0;
 
-  /** Writes from `position` on. `assertSpace` is called before each run of `syncBytes`, and must reject if the disk lacks room. */
+  /**
+   * Creates a writer that starts at `position`. `assertSpace` is called before every `syncBytes` bytes are written, and must
+   * reject if the disk lacks room.
+   */
   constructor(file: DiskFile, at: { position: number; assertSpace: (sizeBytes: number) => Promise<void> }) {
     this.#file = file;
     this.#position = at.position;

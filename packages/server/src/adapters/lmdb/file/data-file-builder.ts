@@ -13,7 +13,7 @@ export class DataFileBuilder {
   readonly #output: PageOutput;
   readonly #trees: ReadonlyMap<string, TreeWriter>;
 
-  /** The file gets one database for each name, even if it stays empty. */
+  /** Creates a builder for a file that has one database for each of `names`, including databases that stay empty. */
   constructor(names: readonly string[], pageBytes: number) {
     this.firstChunkPosition = metaPages * pageBytes;
     this.#output = new PageOutput(pageBytes);
@@ -39,7 +39,7 @@ export class DataFileBuilder {
     return this.#output.full.splice(0);
   }
 
-  /** Takes back the memory of a chunk that has been written. */
+  /** Recycles the buffer of a chunk that the caller has finished writing. */
   reuse(chunk: Uint8Array): void {
     this.#output.reuse(chunk);
   }

@@ -12,7 +12,7 @@ import { type TreeWalk, walkTree } from "./tree-walker.ts";
 const wholeValues = Number.POSITIVE_INFINITY;
 const idBytes = 8;
 
-/** One open data file, each of whose databases can be walked once. */
+/** Reads one open LMDB data file. Each of its databases can be walked only once. */
 export class DataFileReader {
   readonly #file: PageFile;
   readonly #meta: MetaPage;

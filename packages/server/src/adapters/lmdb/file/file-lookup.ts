@@ -1,6 +1,7 @@
 /**
- * Looks values up in the newest commit of an LMDB data file with `read` calls, without the library. The pages stay intact only while
- * a read transaction from before the file was opened is still held, so the caller must verify the checksum of each value.
+ * Looks values up in the newest commit of an LMDB data file, with `read` calls instead of the lmdb library. That commit's pages
+ * stay intact only while a read transaction that began before the file was opened is still held. The caller must therefore verify
+ * the checksum of each value.
  */
 import { type DatabaseRecord, decodeDatabase, pageHeadBytes } from "./format.ts";
 import { readNewestMeta } from "./meta-page.ts";
@@ -8,18 +9,18 @@ import { PageFile } from "./page-file.ts";
 import { TreePage } from "./tree-page.ts";
 
 const encoder = new TextEncoder();
-/** Maximum size of a value that is read. A larger size may have come from a corrupt page. */
+/** Maximum size in bytes of a value that is read. A larger size is not trusted, because it may come from a corrupt page. */
 const valueBytesMax = 16 * 1024 * 1024;
 const branchesMax = 256;
 /** The buffer for values from overflow pages, which grows as needed. */
 let overflow = new Uint8Array(0);
 
-/** An open data file. Every method throws if it cannot be read. */
+/** Looks up records in an open LMDB data file. Every method throws if the file cannot be read. */
 export class FileLookup {
   readonly #file: PageFile;
   readonly #pageBytes: number;
   readonly #leaf: TreePage;
-  /** The number of the page in `#leaf`. */
+  /** The page number of the page that `#leaf` holds. */
   #leafNumber: number | undefined;
   readonly #branches = new Map<number, TreePage>();
   #names: DatabaseRecord | undefined;

@@ -24,7 +24,7 @@ export const pageHeadBytes = 24;
 export const nodeHeadBytes = 8;
 /** The size in bytes of a node's offset within a page. */
 export const placeBytes = 2;
-/** The size of a reference to a value in overflow pages. */
+/** Size in bytes of a reference to a value that is stored in overflow pages. */
 export const elsewhereBytes = 24;
 /** Size of a database record in its parent tree or meta page. */
 export const databaseBytes = 48;
@@ -45,7 +45,7 @@ export function nodeBytesMax(pageBytes: number): number {
   return (((pageBytes - pageHeadBytes) >> 1) & -2) - placeBytes;
 }
 
-/** The record that describes one tree in its parent. */
+/** The record that describes one B+tree (an LMDB database). It is stored in the parent tree or in a meta page. */
 export interface DatabaseRecord {
   readonly depth: number;
   readonly branchPages: number;
@@ -81,7 +81,7 @@ export function encodeDatabase(record: DatabaseRecord, { pageBytes = 0, flags = 
   return bytes;
 }
 
-/** Reads an unsigned 64-bit number; one above 2^53 is rounded, and fails every bounds check. */
+/** Reads an unsigned 64-bit number. A number above 2^53 is rounded, which is harmless because it fails every bounds check. */
 export function readNumber(view: DataView, at: number): number {
   return view.getUint32(at, true) + view.getUint32(at + 4, true) * 2 ** 32;
 }

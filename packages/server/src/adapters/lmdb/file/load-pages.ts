@@ -22,8 +22,8 @@ export function loadPages(path: string, { pageBytes, databases, key }: WantedEnt
 }
 
 /**
- * Loads the leaf page that holds `key`, and the later leaves under the same branch page. Returns the key at which the next
- * branch page begins, or undefined at the end of the database. Never throws.
+ * Loads the leaf page that holds `key`, and the later leaves under the same branch page. Returns the key at which the next branch
+ * page begins, or undefined at the end of the database. Never throws.
  */
 export function loadLeaves(
   path: string,
@@ -59,7 +59,7 @@ function visitDatabases(
       if (database !== undefined) visit(lookup, database);
     }
   } catch {
-    // LMDB's own read, which follows, reports whatever is really wrong.
+    // Ignore the error: prefetching is only a hint, and LMDB's own read, which follows, reports any real problem.
   } finally {
     lookup?.close();
   }

@@ -12,7 +12,7 @@ import {
 } from "./format.ts";
 import type { PageFile } from "./page-file.ts";
 
-/** The roots of one committed transaction. */
+/** A decoded LMDB meta page, which holds the tree roots of one committed transaction. */
 export interface MetaPage {
   readonly transaction: number;
   readonly lastPage: number;
@@ -32,8 +32,9 @@ const pageSizes = [4096, 8192, 16_384, 32_768, 65_536];
 const unsyncedFlag = 0x1000;
 
 /**
- * Sets the file's page size and returns its newest durable transaction. `isUsable` is false when LMDB would refuse or misread the meta
- * pages although that transaction can be found. `overlappingSync` says that the file was written with lmdb's option of that name.
+ * Sets the file's page size, and returns the meta page of its newest durable transaction. `isUsable` is false if that transaction
+ * can be found, but LMDB would reject or misread the meta pages. Set `overlappingSync` if the file was written with lmdb's option
+ * of that name.
  */
 export function readMetaPages(
   file: PageFile,

@@ -1,6 +1,7 @@
 /**
- * Checks the headers of overflow pages. It runs after the store has opened, because it can read nearly the whole file. LMDB reads a
- * value without looking at its header, but trusts the header when it frees the pages: no value may be deleted before the check has ended.
+ * Checks the headers of overflow pages. The check runs after the store has opened, because it may read nearly the whole file. LMDB
+ * reads a value without looking at its header, but trusts the header when it frees the pages. So no value may be deleted before
+ * the check has ended.
  */
 import { open } from "node:fs/promises";
 import { isPageHeader, pageHeadBytes, pageKinds } from "./format.ts";
@@ -28,7 +29,7 @@ export function isOverflowHeader(
 /** Records the runs of overflow pages, using one byte of memory per page, and later checks their headers in file order. */
 export class OverflowCheck {
   readonly #file: CheckedFile;
-  /** The length of the run that begins at each page; 0 where none does. */
+  /** For each page number, the length of the run of overflow pages that begins there, or 0 if none does. */
   readonly #runs: Uint8Array;
   readonly #longRuns = new Map<number, number>();
 

@@ -10,7 +10,7 @@ const reference = new DataView(referenceBytes.buffer);
 
 export class PageOutput {
   readonly pageBytes: number;
-  /** Chunks that are full, in order; after writing one, return it with `reuse`. */
+  /** The full chunks, in order. After the caller has written a chunk, it passes the chunk to `reuse`. */
   readonly full: Uint8Array[] = [];
   readonly #free: Uint8Array[] = [];
   #chunk: Uint8Array = new Uint8Array(chunkBytes);

@@ -21,11 +21,14 @@ import type { PageFile } from "./page-file.ts";
 export interface TreeWalk {
   /** The highest valid transaction ID. A page with a higher one is corrupt. */
   readonly transaction: number;
-  /** The maximum number of bytes to read of a value in overflow pages. */
+  /** The maximum number of bytes to read from a value that is stored in overflow pages. */
   readonly valueBytesMax: number;
-  /** Flags of every leaf node, apart from the overflow flag. */
+  /** The flags that every leaf node must have, not counting the overflow flag. */
   readonly leafFlags: number;
-  /** Collects the overflow pages of each value for a later check, instead of reading their header. The value is visited as empty. */
+  /**
+   * If set, collects the overflow pages of each value for a later check, and their header is not read now. `visit` then gets an
+   * empty value for such an entry.
+   */
   readonly deferred?: OverflowCheck | undefined;
   /** Compares two keys in the order of the tree. */
   compare?(a: Uint8Array, b: Uint8Array): number;
@@ -113,7 +116,7 @@ class TreeWalker {
         level === 0 ? this.#leafNode(page, at) : this.#branchNode(level, { at, isFirst: place === pageHeadBytes });
       usedBytes += size + (size % 2);
     }
-    // LMDB keeps the nodes of a page without gaps.
+    // LMDB stores the nodes of a page without gaps, so their sizes must add up to the used space.
     if (usedBytes !== bytes.length - nodesStart) throw this.#invalid(page, "free space");
     if (level > 0) this.#counts.branchPages++;
     else {

@@ -98,7 +98,7 @@ export class TreeWriter {
   }
 }
 
-/** Returns the bytes that a child with this key needs in its branch, including its offset slot. */
+/** Returns the size in bytes of a branch node with this key, including its slot in the page's offset array. */
 function nodeBytes(key: Uint8Array): number {
   return ((nodeHeadBytes + key.length + 1) & -2) + placeBytes;
 }
