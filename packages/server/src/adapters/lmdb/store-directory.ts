@@ -29,7 +29,7 @@ const generationName = /^(?:format(\d+)|live|partial|incoming)\.(\d+)$/;
 /** The current store of a directory. */
 export interface PreparedStore {
   readonly generation: number;
-  /** The check of a large store's overflow pages, which was deferred and which the caller must run. */
+  /** For a large store, the deferred check of its overflow pages. The caller must run it. */
   readonly pendingCheck: OverflowCheck | undefined;
 }
 
@@ -69,7 +69,8 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
     const verified = verifyStore(current, options);
     if (verified.isWritable) pendingCheck = verified.pendingCheck;
     else writeGeneration(path, ++generation, (file) => copyRecords(current, file));
-    // A killed process may have left its rename unsynced, and the older generation is about to be removed.
+    // A killed process may have renamed the current generation without syncing the directory. Sync it before the older generation is
+    // removed.
     if (verified.isWritable && names.length > 2) syncDirectory(path);
   }
   for (const name of names) {
@@ -79,7 +80,7 @@ export function prepareStore(path: string, options: VerifyOptions): PreparedStor
   return { generation, pendingCheck };
 }
 
-/** Returns the highest generation among the names with a prefix; 0 when there is none. */
+/** Returns the highest N among the directory names of the form `prefix.N`, or 0 if there is none. */
 function highest(names: readonly string[], prefix: string): number {
   const own = names.filter((name) => name.startsWith(`${prefix}.`) && name !== guardName);
   return Math.max(0, ...own.map((name) => Number(generationName.exec(name)?.[2] ?? 0)));
@@ -94,7 +95,7 @@ function writeGeneration(path: string, generation: number, write: (file: string)
     renameSync(partial, generationPath(path, generation));
   } catch (error) {
     rmSync(partial, { recursive: true, force: true });
-    // The format 1 store is still current, so the older release must still be able to start on it.
+    // The format 1 store remains the current one, so remove the guard file to let the older release start on that store.
     if (generation === 1) rmSync(join(path, guardName), { force: true });
     if (error instanceof StoreCorruptionError) throw error;
     throw new Error(`could not write ${dataFileOf(partial)}; the existing data is unchanged`, { cause: error });
@@ -107,7 +108,7 @@ function writeEmpty(file: string): void {
   writeDataFileSync(file, builder.pages, () => builder.seal());
 }
 
-/** Copies a store of format 1, whose values have no header, as of its last synced transaction. */
+/** Migrates a store from format 1, whose values have no header, by copying its state as of the last synced transaction into a new file. */
 function migrate(directory: string, file: string): void {
   const builder = new StoreFileBuilder();
   DataFileReader.with(dataFileOf(directory), { overlappingSync: true }, (reader) =>

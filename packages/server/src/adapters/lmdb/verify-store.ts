@@ -10,13 +10,16 @@ import { allBuckets, bodyDatabases, headerBytes, storedChecksum } from "./record
 
 /** Settings of the verification of a store file. */
 export interface VerifyOptions {
-  /** File size from which the check of the overflow pages of bucket "key" is deferred, and returned as `pendingCheck`. */
+  /** Minimum file size at which the check of the "key" bucket's overflow pages is deferred, and returned as `pendingCheck`. */
   readonly largeFromBytes: number;
 }
 
-/** The result of verifying a file that has all its records. */
+/** The result of successfully verifying a data file, from which no record is missing. */
 export interface Verified {
-  /** False when only LMDB's free list or meta pages are damaged, which copying the records into a new file repairs. */
+  /**
+   * Whether LMDB can write to the file. False if the records are intact but the free list or meta pages are corrupt; copying the
+   * records into a new file repairs that.
+   */
   readonly isWritable: boolean;
   readonly pendingCheck: OverflowCheck | undefined;
 }

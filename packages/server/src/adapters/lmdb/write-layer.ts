@@ -1,7 +1,8 @@
 /**
- * Commits a layer of staged writes: the records, and the manifest that accounts for them. That is one LMDB transaction, unless the layer
- * appends very many records to bucket "key". Queueing those at once would block the event loop and take hundreds of bytes each, so they go
- * ahead in transactions of their own, marked in the manifest as uncommitted. Views skip them, and after a crash they are removed.
+ * Commits a layer of staged writes: the records, and the manifest that accounts for them. This takes one LMDB transaction, unless
+ * the layer appends very many records to the "key" bucket. Queueing all of those at once would block the event loop and take
+ * hundreds of bytes per record. They are therefore written first, in separate transactions, and marked as uncommitted in the
+ * manifest. Views skip uncommitted records, and they are removed after a crash.
  */
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { compareBytes, successor } from "../../lib/bytes.ts";
@@ -17,11 +18,11 @@ const firstKey: Uint8Array = new Uint8Array(0);
 const encoder = new RecordEncoder();
 const append = { append: true };
 const appendBytesMin = 512;
-/** The limit on appended records in one transaction. Queueing that many blocks the event loop for about 30 ms. */
+/** Maximum number and total size of the records that one transaction appends. Queueing that many blocks the event loop for about 30 ms. */
 const appendedMax = { entries: 16_384, bytes: 8 * 1024 * 1024 } as const;
 /**
- * Maximum number of entries in each transaction after the first. These transactions run back to back for seconds, and a
- * lease renewal needs several event-loop turns between them.
+ * Maximum number of entries in each transaction after the first. It is small because these transactions run back to back for
+ * seconds, and a lease renewal needs several event loop turns between them.
  */
 const furtherEntriesMax = 4096;
 const loadSliceMs = 5;
@@ -32,7 +33,10 @@ export interface WriteOptions {
   readonly times?: CommitTimes | undefined;
 }
 
-/** Commits a layer and resolves when it is durable. After a rejection, no part of it is committed. No other write may be in flight. */
+/**
+ * Commits a layer and resolves when it is durable. If the promise rejects, no part of the layer is committed. No other write may
+ * be in flight.
+ */
 export async function writeLayer(environment: Environment, layer: Layer, options: WriteOptions = {}): Promise<void> {
   if (layer.size === 0) return;
   const commit = (write: (transaction: Transaction) => void, uncommittedFrom?: Uint8Array) =>
@@ -41,8 +45,9 @@ export async function writeLayer(environment: Environment, layer: Layer, options
       write(transaction);
       return transaction.finish(uncommittedFrom);
     }, options.times);
-  // lmdb crashes when the first commit that frees pages frees more than about 250, as a compaction does: it looks for the last entry of an
-  // empty free list (`mdb_cursor_last` in `mdb_page_alloc`). A commit of the manifest alone puts an entry there.
+  // Work around a crash in lmdb, which occurs when the first commit that frees pages frees more than about 250, as a compaction does:
+  // lmdb then looks for the last entry of an empty free list (`mdb_cursor_last` in `mdb_page_alloc`). Committing only the manifest
+  // first puts an entry into that list.
   if (pagesOf(statsOf(environment.root).free) === 0) await committed(() => new Transaction(environment, {}).finish());
   const keys = layer.get(buckets.key);
   const appendedFrom = firstAppendedKey(environment);
@@ -62,7 +67,7 @@ export async function writeLayer(environment: Environment, layer: Layer, options
   });
 }
 
-/** Returns whether a layer only appends to bucket "key", and so frees none of its values. */
+/** Returns whether a layer's writes to the "key" bucket are all appends, and therefore free none of that bucket's values. */
 export function onlyAppendsKeys(environment: Environment, layer: Layer): boolean {
   let isAppending = true;
   layer.get(buckets.key)?.scan({ start: firstKey, end: firstAppendedKey(environment) }, () => {
@@ -103,8 +108,9 @@ function firstAppendedKey(environment: Environment): Uint8Array {
 }
 
 /**
- * Loads the heads of bucket "key" that a commit deletes into the page cache, and yields every few milliseconds. The commit reads all their
- * checksums in one event-loop turn, and a compaction deletes old records, thousands of which may have to be read from disk.
+ * Preloads into the page cache the head records of the "key" bucket that a commit deletes, yielding every few milliseconds. This
+ * is needed because the commit reads all their checksums in one event loop turn, and a compaction deletes old records, thousands
+ * of which may have to be read from disk.
  */
 async function loadReplacedHeads({ databases }: Environment, writes: Writes, end: Uint8Array): Promise<void> {
   const heads = databases.get(buckets.key)!;
@@ -121,7 +127,7 @@ async function loadReplacedHeads({ databases }: Environment, writes: Writes, end
   }
 }
 
-/** Returns the first key that does not fit into a transaction that begins at `start`; undefined when all do. */
+/** Returns the first key that does not fit into a transaction that begins at `start`, or undefined if all remaining keys fit. */
 function endOfBatch(writes: Writes, start: Uint8Array, entriesMax: number): Uint8Array | undefined {
   let entries = 0;
   let bytes = 0;

@@ -1,4 +1,4 @@
-/** Writes a whole data file of stored format 2 at once: for a new store, a snapshot, a restore or a migration. */
+/** Writes a complete data file in storage format 2 in one pass. Used for a new store, a snapshot, a restore or a migration. */
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 import { ended } from "../../lib/ended.ts";
 import {
@@ -19,12 +19,12 @@ import { RecordEncoder } from "./record-encoder.ts";
 import { bodyDatabases, pageBytes, type StoredRecord, storedChecksum } from "./record-format.ts";
 import { writeLayer } from "./write-layer.ts";
 
-/** Staged bytes per transaction for pairs that arrive out of order. */
+/** Maximum number of bytes staged per LMDB transaction, for key-value pairs that arrive out of order. */
 const lateBatchBytes = 4 * 1024 * 1024;
 
 /** Settings for writing a whole store. */
 export interface StoreFileOptions {
-  /** File size from which further records are compressed. */
+  /** File size in bytes at which compression starts. Records that are added after that point are compressed. */
   readonly compressionFromBytes: number;
 }
 
@@ -119,7 +119,10 @@ export async function writeStoreFile(
   }
 }
 
-/** Writes the builder's pages into an empty directory, while `addMore` adds records and resolves with true. The caller syncs the file. */
+/**
+ * Writes the builder's pages to a data file in an empty directory. Calls `addMore` repeatedly to add records, until it resolves to
+ * false. The caller must sync the file.
+ */
 export async function buildStoreFile(
   directory: string,
   builder: StoreFileBuilder,

@@ -26,7 +26,10 @@ import { WrittenTail } from "./written-tail.ts";
 const standardOutput = 1;
 const newline = 0x0a;
 const syncDelayMs = 1_000;
-/** The wait before a missing file is recreated. logrotate creates a new file right after its rename, and would move ours aside. */
+/**
+ * Delay before a missing log file is recreated. logrotate creates a new file right after it renames the old one, and would move
+ * aside a file that we had created first.
+ */
 const creationDelayMs = 50;
 /** The time allowed for a compressor such as gzip to delete a rotated file, after it has read all of it. */
 const deletionDelayMs = 2_000;
@@ -55,7 +58,10 @@ export class AuditFile implements AuditSink {
   #isClosing = false;
   /** The timer of the delayed fsync. It is set by a write, and cleared when the fsync starts. */
   #syncTimer: NodeJS.Timeout | undefined;
-  /** Serializes the fsyncs, the recoveries and the closing of descriptors, so that no descriptor is closed while it is in use. */
+  /**
+   * Promise chain that serializes fsyncs, the recovery of lines lost to rotation, and the closing of descriptors, so that no
+   * descriptor is closed while it is in use.
+   */
   #syncing: Promise<void> = Promise.resolve();
   #queue: Buffer[] = [];
   #queuedBytes = 0;
@@ -78,7 +84,8 @@ export class AuditFile implements AuditSink {
   }
 
   append(lines: string): void {
-    // Lines that cannot be written must not count towards rotation, which deletes old files.
+    // Bypass `#rotating` while earlier lines are still queued: lines that cannot be written must not count towards rotation, which
+    // deletes old files.
     if (this.#rotating === undefined || this.#queuedBytes > 0) this.#enqueue(lines);
     else this.#rotating.write(lines);
     this.retry();
@@ -101,7 +108,7 @@ export class AuditFile implements AuditSink {
     return this.#rotating === undefined ? undefined : filesOf(this.#path);
   }
 
-  /** Prepares for `close`: resolves when the lines that a rotation has missed are written again. */
+  /** Prepares for `close`. Resolves once any lines that are missing from a rotated copy have been written again. */
   async settle(): Promise<void> {
     this.#isClosing = true;
     this.retry();
@@ -116,7 +123,7 @@ export class AuditFile implements AuditSink {
     clearTimeout(this.#syncTimer);
     if (descriptor === undefined || descriptor === standardOutput) return;
     try {
-      // The process may exit before a background fsync has run.
+      // Sync here, because the process may exit before a background fsync has run.
       if (this.#rotating !== undefined) fsyncSync(descriptor);
     } catch (error) {
       this.#onFailure(error);
@@ -178,7 +185,7 @@ export class AuditFile implements AuditSink {
     const tail = this.#tail!;
     const safeBytes = tail.sizeBytes;
     const found = statSync(this.#path, { throwIfNoEntry: false });
-    // If the file was truncated just before the write, the lines are its new content.
+    // If the file's size equals the size of this write, the file was truncated just before the write.
     if (found?.ino === this.#inode && safeBytes > 0 && found.size === lines.length) return this.#recoverTruncated();
     tail.add(lines);
     if (found?.ino === this.#inode) return;

@@ -37,7 +37,7 @@ test("the json format writes each log entry as one JSON line with zap's field na
   assert.ok(text.endsWith("}\n"));
 });
 
-test("errors are logged by their message, and 64-bit IDs at full precision", () => {
+test("an Error is logged as its message, and a 64-bit ID is logged at full precision", () => {
   const text = logged("json", (logger) => logger.error("lost", { error: new Error("why"), id: 2n ** 63n }));
   const line = JSON.parse(text) as Record<string, unknown>;
   assert.equal(line["error"], "why");

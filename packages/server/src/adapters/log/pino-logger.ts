@@ -31,7 +31,7 @@ export interface PinoLoggerOptions {
   readonly rotation?: LogRotation | undefined;
 }
 
-/** The `Logger` of a running member. */
+/** The production implementation of `Logger`, backed by pino. */
 export class PinoLogger implements Logger {
   readonly #pino: pino.Logger;
   readonly #files: readonly { end(): void }[];

@@ -8,7 +8,10 @@ const gzipSuffix = ".gz";
 const readBytes = 256 * 1024;
 /** Matches a rotation suffix after the whole file name: `audit.log.1`, or `audit.log-20260131` with logrotate's `dateext`. */
 const afterName = /^[._-]\d[\d._T-]*(\.backup)?$/;
-/** Matches a rotation suffix before the extension: the member's own timestamp, or what logrotate's `extension` puts there. */
+/**
+ * Matches a rotation suffix that precedes the file extension: the member's own timestamp, or the number or date that logrotate
+ * inserts with its `extension` option.
+ */
 const beforeExtension = /^(\.\d+|-\d{4}[\d.T-]{4,})$/;
 
 /** Returns the paths of the rotated files in the log's directory, newest first. */

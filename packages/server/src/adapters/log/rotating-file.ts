@@ -45,7 +45,7 @@ export class RotatingFile implements LogTarget {
   readonly #file: ReopenableFile;
   readonly #onFailure: (error: unknown) => void;
   #sizeBytes: number;
-  /** Serializes the runs that prune and compress backups. */
+  /** Promise chain that serializes the pruning and compression of backups. */
   #tidying: Promise<void> = Promise.resolve();
 
   constructor(file: ReopenableFile, { path, rotation, onFailure = () => {} }: RotatingFileOptions) {
@@ -84,8 +84,8 @@ export class RotatingFile implements LogTarget {
   }
 
   /**
-   * Renames the file and opens a new one. Lines buffered on a full disk go to the new file, because pino's `flushSync`
-   * would retry them forever.
+   * Renames the file and opens a new one. Lines that were buffered because the disk is full are not flushed first, because pino's
+   * `flushSync` would retry them forever. They go to the new file instead.
    */
   #switchFile(): void {
     // The file may have been deleted to free space.
@@ -142,7 +142,7 @@ export class RotatingFile implements LogTarget {
       else if (compresses && !name.endsWith(compressedSuffix)) plain.push(path);
     }
 
-    // Compress after removing, which frees the space that compression needs.
+    // Compress only after old backups have been removed, because removing them frees the space that compression needs.
     for (const path of plain) await compress(path);
   }
 }

@@ -14,9 +14,12 @@ const candidatesMax = 4;
 
 /** Describes the lines that a rotation has destroyed. */
 export interface Loss {
-  /** The lines that can be written again. */
+  /** The lines that are missing from the rotated copy but are still in memory, so that they can be written again. */
   readonly lines: Buffer;
-  /** The estimated number of lines that cannot be written again. If no copy is found, it counts all lines that may be lost. */
+  /**
+   * Estimated number of lost lines that cannot be written again. If the rotated copy is not found, this counts all lines that may
+   * be lost.
+   */
   readonly lostCount: number;
 }
 
@@ -49,7 +52,10 @@ export class WrittenTail {
     this.#length += added.copy(this.#buffer, this.#length);
   }
 
-  /** Returns the lines missing from the rotated copy of `path`. If no copy is found, all lines after offset `safeBytes` count as lost. */
+  /**
+   * Returns the lines that are missing from the rotated copy of `path`, and the number of lines that cannot be recovered. If no
+   * copy is found, all lines after offset `safeBytes` count as lost.
+   */
   async lossIn(path: string, safeBytes: number): Promise<Loss> {
     const copiedBytes = await this.#sizeOfCopy(path).catch(() => undefined);
     const start = this.#sizeBytes - this.#length;

@@ -10,7 +10,7 @@ import { residentBytes } from "./resident-memory.ts";
 /** The Node.js version, such as `v20.19.0`. */
 export const runtimeVersion = process.version;
 
-/** Returns the current values of the variables. Never throws. */
+/** Returns the current values of the process variables for `/debug/vars`. Never throws. */
 export function processVars(): Readonly<Record<string, unknown>> {
   const { totalBytes: heapTotal, usedBytes: heapUsed } = processHeapUse();
   const rss = residentBytes();

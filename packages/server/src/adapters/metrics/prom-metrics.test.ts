@@ -71,7 +71,7 @@ test("registering one metric name with two types or two callbacks throws", () =>
   assert.throws(() => metrics.gaugeOf({ name: "r", help }, () => 1), /r is read twice/);
 });
 
-test("histogram buckets match a naive count", async () => {
+test("each histogram bucket counts exactly the observations that are at most its bound", async () => {
   const values = fc.array(fc.double({ min: -1, max: 20, noNaN: true }), { maxLength: 50 });
   const bounds = fc.uniqueArray(fc.integer({ min: 0, max: 15 }), { minLength: 1, maxLength: 6 });
   await fc.assert(

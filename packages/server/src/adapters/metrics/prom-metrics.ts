@@ -24,14 +24,17 @@ import { nextTurn } from "../os/real-timers.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics, replacedNodeMetrics } from "./runtime-metrics.ts";
 
-/** Time after which a scrape yields to the event loop. */
+/** Maximum time that a metrics scrape runs before it yields to the event loop. */
 const sliceMs = 1;
 
 type FamilyType = "counter" | "gauge" | "histogram";
 
 interface Series extends ReadableSeries {
   readonly labels: Labels;
-  /** The object that declaring this series returns. Declaring the same series again returns the same object. */
+  /**
+   * The counter, gauge or histogram that is returned when this series is declared. Declaring the same series again returns the
+   * same object.
+   */
   readonly handle: unknown;
   /** Returns the samples of this series under `name`, as newline-terminated lines. */
   lines(name: string): string;
@@ -40,12 +43,12 @@ interface Series extends ReadableSeries {
 /** Maps metric names to the legacy names under which they are also exported. */
 export type OlderNames = Readonly<Record<string, string>>;
 
-/** The `Metrics` of a running member. `text()` produces the response to a scrape. */
+/** The production implementation of `Metrics`. `text()` produces the response to a Prometheus scrape. */
 export class PromMetrics implements Metrics, MetricsReader {
   /** The `Content-Type` of the output of `text()`. */
   readonly contentType = "text/plain; version=0.0.4; charset=utf-8";
   readonly #families = new Map<string, Family>();
-  /** Deferred declarations of series that have no observations yet, run before the first scrape. */
+  /** Callbacks that declare series which have no observations yet. They are deferred until just before the first scrape. */
   readonly #later: (() => void)[] = [];
   readonly #withProcess: boolean;
   readonly #olderNames: OlderNames;
@@ -106,7 +109,7 @@ export class PromMetrics implements Metrics, MetricsReader {
     try {
       if (this.#withProcess) this.#loadRegistry();
     } catch {
-      // Every scrape tries again, and reports the error.
+      // Ignore the error here: every scrape tries to load the registry again, and reports the failure.
     }
   }
 

@@ -1,4 +1,7 @@
-/** The resident set size (RSS) of this process. Node opens a file to read it, and throws when no descriptor is free. */
+/**
+ * Reads the resident set size (RSS) of this process without throwing. Node opens a file to read it, and throws if no file
+ * descriptor is free.
+ */
 
 let lastBytes = 0;
 

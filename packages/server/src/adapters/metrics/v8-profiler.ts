@@ -11,7 +11,7 @@ import type { ClientSignal, ProfileKind, Profiler } from "../../ports/index.ts";
 const cpuIntervalMicros = 1_000;
 const heapIntervalBytes = 128 * 1024;
 
-/** The `Profiler` of a running server. */
+/** The production implementation of `Profiler`, which uses V8's profilers. */
 export class V8Profiler implements Profiler {
   readonly commandLine = process.argv.map(redactDatabaseUrl);
   #isBusy = false;

@@ -1,7 +1,7 @@
 /**
- * Divides the process's file descriptors among its listeners, so that leaked connections cannot take those that the WAL, the store,
- * snapshots, log files, certificates and outgoing connections need. Clients, peers and metrics have a share each, so a leak on one kind
- * of listener does not lock out the others.
+ * Divides the process's file descriptors among its listeners, so that leaked connections cannot use up the descriptors needed for
+ * the WAL, the store, snapshots, log files, certificates and outgoing connections. Client, peer and metrics listeners each have
+ * their own share, so a leak on one kind of listener does not lock out the others.
  */
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";
@@ -13,7 +13,7 @@ const descriptorsReserved = 150;
 export const tooManyConnections =
   "rejected a client connection: too many are open; look for a leak, or raise ulimit -n";
 
-/** The most connections that each kind of listener may have open. */
+/** Maximum number of open connections for each kind of listener. */
 export interface ConnectionShares {
   readonly clients: number;
   readonly peers: number;
@@ -35,21 +35,24 @@ export interface ConnectionGate {
 }
 
 /**
- * File descriptors used by client connections in the whole process. Embedded members and proxy listeners share one
- * limit.
+ * Number of file descriptors that client connections use in the whole process. It is global because embedded members and proxy
+ * listeners share one limit.
  */
 let clientDescriptors = 0;
 
 /**
- * Limits client connections. A connection over the limit is closed at once; established ones, which may hold watches,
- * stay.
+ * Limits the number of client connections. A new connection over the limit is closed immediately. Established connections, which
+ * may hold watches, are never evicted.
  */
 export class ConnectionLimit implements ConnectionGate {
   readonly #most: number;
   readonly #descriptorsEach: number;
   #count = 0;
 
-  /** `descriptors` is the open file limit. `descriptorsEach` is 2 if each connection is forwarded over a second one. */
+  /**
+   * `descriptors` is the open file limit. `descriptorsEach` is the number of descriptors per client connection: 2 if each is
+   * proxied over a second socket.
+   */
   constructor({
     descriptors,
     descriptorsEach = 1,

@@ -6,7 +6,10 @@ import { FakeClock } from "../../ports/testing/index.ts";
 import { connectionShares } from "./connection-limit.ts";
 import { type ConnectionUse, EvictingLimit } from "./evicting-limit.ts";
 
-/** Fills an EvictingLimit with one connection per item of `uses`, oldest first, and adds one more. Returns the closed ones' indexes. */
+/**
+ * Fills an EvictingLimit with one connection per item of `uses`, oldest first, and adds one more. Returns the indexes of the
+ * connections that were closed.
+ */
 function closedBy(uses: readonly ConnectionUse[]): number[] {
   const clock = new FakeClock();
   const limit = new EvictingLimit({ connectionsMax: uses.length, side: "peer", clock, log: silentLogger });

@@ -28,13 +28,13 @@ const resolutionDelayMs = 50;
 const theSystem: SystemHostsOptions = {
   hostsFile: "/etc/hosts",
   resolverFile: "/etc/resolv.conf",
-  // A new resolver picks up the current name servers. Its three attempts time out after 1, 2 and 4 seconds.
+  // Each new `Resolver` reads the current name servers. Its three attempts time out after 1, 2 and 4 seconds.
   openResolver: () => new Resolver({ timeout: 1_000, tries: 3 }),
   lookUpInSystem: (host) => lookup(host, { all: true, order: "ipv4first" }),
   timeoutMs: 2_000,
 };
 
-/** Time for which a result is cached, so that callers that timed out get it when they retry. */
+/** Time for which a lookup result is cached, so that a caller that timed out gets the result when it retries. */
 const keptMs = 2_000;
 
 /** Addresses of `localhost`, which need no lookup (RFC 6761). */
@@ -79,7 +79,7 @@ export class SystemHosts {
     return inTime;
   }
 
-  /** `addresses` as a `lookup` function for `net.connect` and the APIs built on it. */
+  /** Adapts `addresses` to the `lookup` option of `net.connect` and of the APIs built on it. */
   readonly lookup: LookupFunction = (host, options, callback) => {
     this.addresses(host).then(
       (found) => {

@@ -74,7 +74,7 @@ export class TcpGateway {
       const member = await this.#reach(endpoint);
       const shortage = shortageOf(member);
       if (shortage !== undefined) {
-        // The endpoint is not at fault, and stays active.
+        // The gateway itself has run out of a resource. The endpoint is not at fault, and stays active.
         this.#rejections.warn("rejected a client connection", { source: "", reason: shortage }, { error: shortage });
         break;
       }

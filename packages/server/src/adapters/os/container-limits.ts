@@ -1,7 +1,7 @@
 /**
- * The limits of this process's control group. `process.constrainedMemory()` is not enough: it ignores the limits of parent groups, such
- * as a pod's or a systemd slice's. `os.availableParallelism()` misses the CPU quota on some hosts with cgroup v1. Source: the kernel's
- * cgroup-v1/memory.rst, scheduler/sched-bwc.rst and cgroup-v2.rst.
+ * Reads the memory and CPU limits of this process's cgroup. `process.constrainedMemory()` is not enough, because it ignores the
+ * limits of parent groups, such as a pod's or a systemd slice's. `os.availableParallelism()` misses the CPU quota on some hosts
+ * with cgroup v1. Source: the kernel's cgroup-v1/memory.rst, scheduler/sched-bwc.rst and cgroup-v2.rst.
  */
 import { readFileSync } from "node:fs";
 
@@ -16,7 +16,7 @@ export function containerMemoryBytes(read: Read = readOrEmpty): number {
       Number(read(`${directory}/${file}`)),
     ),
   );
-  // "No limit" is `max` in v2 and nearly 2^63 in v1.
+  // Ignore cgroups without a limit, which have `max` in v2 and nearly 2^63 in v1.
   return Math.min(...limits.filter((bytes) => Number.isSafeInteger(bytes) && bytes > 0));
 }
 
@@ -28,7 +28,7 @@ export function containerCores(read: Read = readOrEmpty): number {
       : [read(`${directory}/cpu.cfs_quota_us`), read(`${directory}/cpu.cfs_period_us`)];
     return Number(quotaUs) / Number(periodUs);
   });
-  // "No quota" is `max` in v2 and -1 in v1.
+  // Ignore cgroups without a quota, which have `max` (parsed as NaN) in v2 and -1 in v1.
   return Math.min(...quotas.filter((cores) => cores > 0));
 }
 

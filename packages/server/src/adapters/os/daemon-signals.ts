@@ -12,7 +12,7 @@ const quitExitCode = 2;
  * fields for the diagnostics, which must hold no secrets.
  */
 export function handleDaemonSignals(describe: () => object = () => ({})): void {
-  // Node resets inherited ignored signals, which defeats `nohup`. Redirected stdio is the only remaining sign of `nohup`.
+  // Node resets signals that it inherits as ignored, which defeats `nohup`. So assume `nohup` if no standard stream is a terminal.
   if (![0, 1, 2].some(isatty)) process.on("SIGHUP", () => {});
 
   process.on("SIGQUIT", () => {

@@ -7,7 +7,7 @@ import type { Clock, Logger } from "../../ports/index.ts";
 import { descriptorLimit } from "../net/connection-limit.ts";
 
 const lookMs = 60_000;
-/** Fraction of the limit at which the warning is logged. */
+/** Fraction of the file descriptor limit at which a warning is logged. */
 const shareMax = 0.8;
 
 /** Dependencies of `watchDescriptors`. `used` and `limit` default to the values of this process. */

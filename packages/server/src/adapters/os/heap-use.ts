@@ -1,4 +1,7 @@
-/** The JavaScript heaps of this process. V8 measures only the heap of the calling thread, so I/O threads report theirs. */
+/**
+ * Measures the JavaScript heaps of all threads of this process. V8 measures only the heap of the calling thread, so I/O threads
+ * report their own usage.
+ */
 import { getHeapStatistics } from "node:v8";
 
 /** The size of one heap, or the sum of several. */

@@ -4,12 +4,12 @@
 const watchMs = 100;
 const busyShareMin = 0.5;
 
-/** Cumulative times of the event loop thread since it started. */
+/** The time sources of a `LoopLoad`. Each returns a cumulative time since the event loop's thread started. */
 export interface LoopTimes {
   nowMs(): number;
-  /** Time spent waiting for I/O, including the delay until the thread is scheduled again. */
+  /** Returns the total time spent waiting for I/O, including the delay until the thread is scheduled again. */
   idleMs(): number;
-  /** Time spent waiting for a CPU; undefined if the system does not report it. */
+  /** Returns the total time spent waiting for a CPU, or undefined if the system does not report it. */
   starvedMs(): number | undefined;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Returns memory to the operating system unless the process is busy. V8 frees dead buffers only when 64 MB more have been allocated, and
- * glibc keeps what was freed, so a lightly loaded process would otherwise grow to the size of a saturated one, and stay there.
+ * Returns memory to the operating system unless the process is busy. V8 frees unreachable buffers only after another 64 MB have
+ * been allocated, and glibc retains freed memory. Without this module, a lightly loaded process would grow as large as a saturated
+ * one, and never shrink.
  */
 import { performance } from "node:perf_hooks";
 import type { Clock } from "../../ports/index.ts";
@@ -8,23 +9,29 @@ import type { NodeMemory } from "./node-memory.ts";
 
 const mebibyte = 1024 * 1024;
 const intervalMs = 1_000;
-/** Minimum growth since the last release that justifies a garbage collection. */
+/** Minimum growth of memory use, in bytes, since memory was last released, before another garbage collection runs. */
 const growthBytesMin = 8 * mebibyte;
-/** Maximum event loop utilization at which a process counts as idle. An idle process does not pause between garbage collections. */
+/**
+ * Maximum event loop utilization at which the process counts as idle. An idle process may collect garbage again without waiting
+ * for `pauseMsPerMebibyte`.
+ */
 const idleShareMax = 0.05;
 /**
- * The CPU usage, as a share of one core, above which a process counts as busy. A busy process would reuse the memory
- * immediately, and V8 collects often enough.
+ * CPU usage, as a share of one core, at which the process counts as busy. A busy process does not release memory, because it would
+ * reuse the memory immediately, and V8 already collects often enough.
  */
 const busyShareMin = 0.5;
-/** Pause between collections under load, per MiB of memory. A collection takes under 0.5 ms per MiB, so at most 1 % of the time. */
+/**
+ * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB, so
+ * collecting takes at most 1 % of the time.
+ */
 const pauseMsPerMebibyte = 50;
 
 /** The clock, memory and load that `releaseMemoryByLoad` watches. */
 export interface MemoryReleaseParts {
   readonly clock: Clock;
   readonly memory: Pick<NodeMemory, "measure" | "collectIncrementally">;
-  /** Returns the time that the event loop has been active so far. Default: that of this process. */
+  /** Returns the total time for which the event loop has been active. By default, this process's event loop is measured. */
   readonly activeMs?: () => number;
   /** Returns the CPU time of all threads so far. Default: that of this process. */
   readonly cpuMs?: () => number;

@@ -1,7 +1,7 @@
 /**
- * The native libraries that a member may first need long after it has started, when an upgrade may have removed its installation.
- * Loading them at startup would add 12 MB to every idle member. On Linux, a server keeps their files open instead: an open file
- * outlives its name, and can be loaded through `/proc/self/fd`.
+ * Loads native libraries on demand. A member may first need one long after it has started, when an upgrade may have removed its
+ * installation. Loading them all at startup would add 12 MB to every idle member. On Linux, a server keeps their files open
+ * instead: an open file survives deletion, and can be loaded through `/proc/self/fd`.
  */
 import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -19,7 +19,7 @@ type LibraryName = keyof NativeLibraries;
 const names: readonly LibraryName[] = ["@node-rs/bcrypt", "lz4-napi", "koffi"];
 const openFiles = "/proc/self/fd";
 const loaded = new Map<LibraryName, unknown>();
-/** The file descriptors of each library's addons. A library can have one addon for glibc and one for musl. */
+/** Map from each library to the open file descriptors of its addons. A library can have one addon for glibc and one for musl. */
 const retained = new Map<LibraryName, readonly number[]>();
 
 /** Returns a library, and loads it on first use. Throws if that fails; the next call tries again. */
@@ -28,7 +28,10 @@ export function nativeLibrary<Name extends LibraryName>(name: Name): NativeLibra
   return loaded.get(name) as NativeLibraries[Name];
 }
 
-/** Opens each library's addon files, or else loads it, so that it stays usable if the installation is deleted. Never throws. */
+/**
+ * Keeps each native library usable even if the installation is deleted, by holding its addon files open or, failing that, by
+ * loading it. Never throws.
+ */
 export function retainNativeLibraries(): void {
   for (const name of names) {
     try {

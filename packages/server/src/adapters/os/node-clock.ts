@@ -13,7 +13,7 @@ import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 /** Maximum delay of `setTimeout`. Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
 
-/** The `Clock` of a running member. */
+/** The production implementation of the `Clock` port, backed by Node's timers. */
 export class NodeClock implements Clock {
   #batch: (() => void)[] = [];
   #last: (() => void)[] = [];
@@ -68,7 +68,7 @@ export class NodeClock implements Clock {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // Both run in the same event loop iteration, and Node drains all ticks and promises between them.
+    // Both callbacks run in the same event loop iteration, and Node drains all `nextTick` callbacks and promises between them.
     setImmediate(this.#end);
     setImmediate(this.#finish);
   }
@@ -102,7 +102,8 @@ class NodeTimer implements Timer {
   #arm(delayMs: number): void {
     const waitMs = Math.min(delayMsMax, Math.max(0, Math.ceil(delayMs)));
     this.#handle = setTimeout(() => {
-      // Node's timers use the event loop's clock in whole milliseconds, and can fire a fraction early.
+      // Rearm the timer if time is left: Node's timers use the event loop's clock in whole milliseconds, and can fire a fraction of a
+      // millisecond early.
       const leftMs = this.#dueMs - performance.now();
       if (leftMs > 0) this.#arm(leftMs);
       else this.#run();

@@ -108,8 +108,8 @@ async function attempt<T>(operation: string, path: string, act: () => Promise<T>
 }
 
 /**
- * Creates a directory and its missing parents. Node's recursive mkdir loops forever if mkdir returns ENOENT although
- * the parent exists, as it does under /proc.
+ * Creates a directory and its missing parents. Node's recursive mkdir is not used, because it loops forever if mkdir returns
+ * ENOENT although the parent exists, as happens under /proc.
  */
 async function makeDirectories(path: string): Promise<void> {
   if (await isDirectory(path)) return;

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { collectGarbage } from "./node-memory.ts";
 
-test("a full collection frees an old object", async () => {
+test("a full garbage collection frees an unreachable object in the old generation", async () => {
   const holder: { object?: object } = { object: {} };
   const reference = new WeakRef(holder.object!);
   collectGarbage();

@@ -1,9 +1,10 @@
 /**
- * The memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to `--memory-limit` by other means:
- * the young generation stops growing at its share, and `collect` runs before the old one outgrows the limit.
+ * Manages the memory of this Node process. V8 fixes its heap limit at startup, so the heap is fitted to `--memory-limit` by other
+ * means: the young generation stops growing at its share of the limit, and `collect` runs before the old generation outgrows the
+ * limit.
  *
- * Node can neither trim the C heap nor release mapped pages, so both are called through koffi, which is loaded on first need.
- * Where that fails, or outside Linux, they are left to the operating system.
+ * Node can neither trim the C heap nor release mapped pages, so the C functions for both are called through koffi, which is loaded
+ * on first use. If that fails, or outside Linux, both are left to the operating system.
  */
 import { openSync, readSync } from "node:fs";
 import { totalmem } from "node:os";
@@ -20,7 +21,7 @@ const youngBytesMax = 96 * mebibyte;
 /** Fraction of the memory limit at which the young generation stops growing. */
 const youngShare = 1 / 16;
 const madviseDontNeed = 4;
-/** Time for V8's background thread to free the buffers that a collection found dead. */
+/** Time to wait for V8's background thread to free the buffers that a garbage collection found unreachable. */
 const sweepMs = 100;
 
 type NativeFunction = (...values: (number | bigint)[]) => number;
@@ -64,7 +65,7 @@ export class NodeMemory implements ProcessMemory {
   readonly #status = openStatus();
   readonly #text = Buffer.alloc(8192);
   readonly #functions = new Map<string, NativeFunction | undefined>();
-  /** Whether the young generation has reached its share of the limit. */
+  /** Whether the young generation has reached its share of the memory limit. */
   #isYoungFull = false;
   #isYoungGrowthAllowed = true;
   #youngGrowthFactor = 2;

@@ -5,7 +5,7 @@ import type { Random } from "../../ports/index.ts";
 
 const blockWords = 64;
 
-/** The `Random` of a running member. */
+/** The production implementation of the `Random` port. */
 export class NodeRandom implements Random {
   readonly #block = new Uint32Array(blockWords);
   #used = blockWords;

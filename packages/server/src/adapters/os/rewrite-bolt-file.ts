@@ -1,11 +1,11 @@
-/** Defragments the database of a stopped Go etcd member, which stays usable by Go etcd. */
+/** Defragments the database file of a stopped Go etcd member. The result is still usable by Go etcd. */
 import { chmod, chown, open, realpath } from "node:fs/promises";
 import { dirname } from "node:path";
 import { BoltFile, type BucketSlice, encodeFile } from "@etcd-ts/bbolt";
 import { type Disk, DiskError, diskErrorCodes } from "../../ports/index.ts";
 import { nativeLibrary } from "./native-libraries.ts";
 
-/** `LOCK_EX | LOCK_NB`, on Linux and macOS. */
+/** The `flock` flags `LOCK_EX | LOCK_NB`, with their values on Linux and macOS. */
 const exclusiveWithoutWaiting = 2 | 4;
 
 /**
@@ -16,7 +16,8 @@ export async function rewriteBoltFile(disk: Disk, name: string): Promise<void> {
   const path = await realpath(name);
   const original = await open(path, "r+");
   try {
-    // bbolt uses flock(2), which on Linux does not conflict with the locks of `DiskFile`.
+    // Lock the file with flock(2), as bbolt does. The locks of `DiskFile` would not exclude bbolt, because on Linux they do not
+    // conflict with flock.
     const flock = nativeLibrary("koffi").load(null).func("int flock(int descriptor, int operation)");
     if (flock(original.fd, exclusiveWithoutWaiting) !== 0)
       throw new DiskError(diskErrorCodes.locked, { operation: "lock", path });

@@ -7,7 +7,10 @@ import { DatagramSocket } from "../net/datagram-socket.ts";
 /** The sd_notify message that reports the service as ready, or as shutting down. */
 export type ServiceState = "READY=1" | "STOPPING=1";
 
-/** Sends a state to `socket`, the value of `NOTIFY_SOCKET`. Does nothing if that is unset. A failure is only logged. */
+/**
+ * Sends a state notification to systemd. `socket` is the value of `NOTIFY_SOCKET`; if it is unset, nothing is sent. A failure is
+ * only logged.
+ */
 export function notifyServiceManager(
   state: ServiceState,
   { socket, log }: { socket: string | undefined; log: Logger },

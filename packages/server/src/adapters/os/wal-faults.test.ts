@@ -40,7 +40,7 @@ after(() => {
   rmSync(root, { recursive: true, force: true });
 });
 
-/** The state that survives a member's process, and the keys of its acknowledged writes. */
+/** The test member's data directory and store, which survive a restart, and the keys of its acknowledged writes. */
 interface Host {
   readonly dataDir: string;
   readonly store: MemoryDisk;
@@ -220,7 +220,8 @@ for (const [what, damage] of Object.entries(damages)) {
         rmSync(copy.dataDir, { recursive: true });
         if (error === undefined) continue;
         refused.add(name.slice(name.lastIndexOf(".")));
-        // A segment that is missing, or truncated between two records, is detected through the adjacent segments.
+        // A segment that is missing, or truncated between two records, is detected through the adjacent segments, so the error names
+        // only the directory.
         const named = name.endsWith(".snap") || what === "a flipped bit" ? path : dirname(path);
         assert.ok(error.message.includes(named), `${name}: ${error.message}`);
         assert.match(error.message, /etcdctl member remove.*etcdutl snapshot restore/);

@@ -1,7 +1,8 @@
 /**
- * Sizes V8's young generation by load. V8 doubles it whenever as many bytes have survived as it holds, however long that took, so any
- * steady load would take it to its maximum. A larger size saves time only if collections are frequent, so it may grow only then.
- * V8 shrinks it again when the process allocates less than about 1 MB per second.
+ * Sizes V8's young generation by load. V8 doubles the young generation whenever the bytes that have survived collections reach its
+ * size, however long that took, so any steady load would grow it to its maximum. A larger size saves time only if collections are
+ * frequent, so growth is allowed only while they are. V8 shrinks the young generation again when the process allocates less than
+ * about 1 MB per second.
  */
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from "node:perf_hooks";
 import type { NodeMemory } from "./node-memory.ts";
@@ -10,7 +11,10 @@ import type { NodeMemory } from "./node-memory.ts";
 const collectionCount = 5;
 const windowMs = 2_000;
 
-/** Returns a function to call with the time of each young-generation collection. It allows growth only while those are frequent. */
+/**
+ * Returns a function to call with the time of each young-generation collection. That function lets the young generation grow only
+ * while collections are frequent.
+ */
 export function youngGenerationSizer(memory: Pick<NodeMemory, "allowYoungGrowth">): (collectedMs: number) => void {
   const recentMs: number[] = [];
 
@@ -22,7 +26,7 @@ export function youngGenerationSizer(memory: Pick<NodeMemory, "allowYoungGrowth"
   };
 }
 
-/** Sizes the young generation of this process by load, until the process exits. */
+/** Adjusts the size of V8's young generation to the load, until the process exits. */
 export function sizeYoungGenerationByLoad(memory: Pick<NodeMemory, "allowYoungGrowth">): void {
   const onCollection = youngGenerationSizer(memory);
 

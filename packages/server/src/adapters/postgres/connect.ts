@@ -22,7 +22,10 @@ export interface OpenConnection {
   readonly client: Client;
   readonly socket: Socket;
   readonly host: PostgresHost;
-  /** Whether statements stay in one session, so that LISTEN and prepared statements work. False behind a pooler. */
+  /**
+   * Whether all statements run in the same database session, so that LISTEN and prepared statements work. False behind a
+   * connection pooler.
+   */
   readonly hasSession: boolean;
 }
 
@@ -87,7 +90,7 @@ function tlsAttemptsOf({ address }: PostgresHost, { sslMode }: ConnectionSetting
 /** Returns whether a failure to connect is due to the network or the server's state, and not to the settings. */
 function isTransient(error: unknown): boolean {
   if (error instanceof StandbyError || error instanceof AggregateError) return true;
-  // Too many connections; starting up or shutting down.
+  // SQLSTATE class 53 includes "too many connections". Class 57 includes a server that is starting up or shutting down.
   if (/^(53|57)/.test(sqlStateOf(error) ?? "")) return true;
   // A proxy or port forwarder accepts a connection, and closes it if the database is down.
   if (messageOf(error) === "Connection terminated unexpectedly") return true;
@@ -102,7 +105,7 @@ async function connectOnce(
   const pg = createRequire(import.meta.url)("pg") as typeof import("pg");
 
   let isBound = false;
-  // The driver uses channel binding if the server offers it, but cannot insist on it.
+  // The driver uses channel binding if the server offers it, but has no option to require it, so enforce `require` here.
   const checkBinding = () => {
     if (given.channel_binding === "require" && !isBound)
       throw new JournalError("channel_binding is required, but the server does not offer it");
@@ -125,7 +128,7 @@ async function connectOnce(
     stream: () => socket,
   });
 
-  // The query in progress is rejected with the same error.
+  // Ignore the `error` event, because the query in progress is rejected with the same error.
   client.on("error", () => {});
   client.connection.once("authenticationSASL", ({ mechanisms }: { mechanisms: string[] }) => {
     isBound = usesTls && mechanisms.includes("SCRAM-SHA-256-PLUS");
@@ -142,7 +145,7 @@ async function connectOnce(
     if (rows[0]!.read_only === "on")
       throw new StandbyError("the server is read-only (a standby), but the journal needs the primary");
 
-    // A connection pooler reports a made-up process ID.
+    // Detect a connection pooler by its made-up process ID, which differs from that of the real session.
     const hasSession = Number(rows[0]!.pid) === (client as Client & { processID?: number }).processID;
 
     // SQL errors are ignored, because a PostgreSQL-compatible engine may lack these settings.

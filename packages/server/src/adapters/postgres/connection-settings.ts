@@ -43,14 +43,14 @@ const ignored =
 
 /** One server to try. A `host` that starts with `/` is the directory of a Unix socket. */
 export interface PostgresHost {
-  /** The name for TLS verification and the password file. */
+  /** The host name that is used to verify the server's certificate and to look up the password file entry. */
   readonly host: string;
   /** The address to connect to. */
   readonly address: string;
   readonly port: number;
 }
 
-/** Everything that is needed to connect. */
+/** All settings that are needed to connect to PostgreSQL. */
 export interface ConnectionSettings {
   readonly hosts: readonly PostgresHost[];
   readonly user: string;
@@ -60,7 +60,7 @@ export interface ConnectionSettings {
   readonly home: string;
   /** The raw value of each libpq keyword, from the URL, the service file or the environment. Includes secrets. */
   readonly given: Readonly<Partial<Record<Keyword, string>>>;
-  /** A URL for messages, without secrets. */
+  /** The database URL without secrets, for use in log and error messages. */
   readonly location: string;
 }
 

@@ -1,7 +1,7 @@
 /**
- * One connection to the primary, opened on demand and again after any failure. Statements run one at a time, each as its own
- * transaction. A statement is never cancelled: PostgreSQL would then report a commit that no standby has confirmed as a success.
- * The connection is closed instead, and the outcome is unknown.
+ * One connection to the primary, which is opened on demand and reopened after any failure. Statements run one at a time, each as
+ * its own transaction. A statement is never cancelled, because PostgreSQL would then report success for a commit that no standby
+ * has confirmed. The connection is closed instead, and the statement's outcome is unknown.
  */
 import type { Socket } from "node:net";
 import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
@@ -36,7 +36,7 @@ export interface Primary {
   host: PostgresHost | undefined;
 }
 
-/** The behaviour of one connection. */
+/** Options of one PostgreSQL `Connection`. */
 export interface ConnectionOptions {
   /** Maximum time without any traffic while a statement runs. The connection is closed when it is exceeded. */
   readonly silenceMs: number;
@@ -132,7 +132,8 @@ export class Connection {
     const isFirst = this.#primary.host === undefined;
     const open = await connectToPrimary(this.#primary.settings, { preferred: this.#primary.host, onSocket }).catch(
       (error: Error) => {
-        // Retry with settings that have worked before: a password or certificate rotation may be in progress.
+        // If these settings have worked before, treat the error as temporary, because a password or certificate rotation may be in
+        // progress.
         throw error instanceof JournalError && !isFirst ? new JournalUnavailableError(error.message) : error;
       },
     );

@@ -1,6 +1,7 @@
 /**
- * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that none of appending, reading and
- * heartbeats waits for another, and opens a fourth while it writes or loads a checkpoint. The driver is loaded at the first connection.
+ * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that appends, reads and heartbeats
+ * never wait for each other, and opens a fourth while it writes or loads a checkpoint. The driver is loaded on the first
+ * connection.
  */
 import {
   type AppendRequest,
@@ -236,7 +237,7 @@ export class PostgresJournal implements JournalDatabase {
       await this.#queryBulk(this.#sql.deleteBatches, [index + trimStep]);
     await this.#queryBulk(this.#sql.deleteChunks, [head.checkpoint_id, head.checkpoint_id]);
 
-    // Autovacuum would also reclaim the space, but a busy journal would have grown by then.
+    // Vacuum explicitly. Autovacuum would also reclaim the space, but a busy journal would have grown by the time it runs.
     if (this.#isPostgres && from <= to) await this.#queryBulk(optional.vacuum).catch(() => {});
   }
 
@@ -256,7 +257,7 @@ export class PostgresJournal implements JournalDatabase {
     });
     if (row !== undefined && row.instance !== instance) throw new JournalUnavailableError(replacedMessage);
 
-    // A database that hides its identity is recognized only until it restarts.
+    // If the database does not reveal its identity, fall back to `instance`, which identifies it only until it restarts.
     this.#origin = row === undefined ? { tables: instance, timeline: 0, startedMs: 0, instance } : originOf(row);
     return this.#origin;
   }

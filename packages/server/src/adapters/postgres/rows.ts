@@ -1,7 +1,7 @@
 /** Converts rows of the journal's tables, as the driver returns them, to the types of the port. A bigint column arrives as text. */
 import type { JournalHead, JournalOrigin, StoredBatch } from "../../features/journal/index.ts";
 
-/** The columns that the head and a batch have in common. */
+/** The columns that `etcd_head` and `etcd_batches` have in common. */
 export interface BatchRow {
   readonly last_index: string;
   readonly hash: Buffer;

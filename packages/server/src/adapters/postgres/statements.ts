@@ -1,9 +1,10 @@
 /**
- * The journal's tables and statements. Every operation is one statement and so one transaction: no lock is held while the database
- * waits for a server. Statements use no sequences, advisory locks, extensions or session state, and are correct at every isolation level
- * from READ COMMITTED up. Statements under `optional` need PostgreSQL itself, and the journal works without them.
+ * The journal's tables and statements. Every operation is a single statement and therefore a single transaction, so no lock is
+ * held while the database waits for an etcd server. Statements use no sequences, advisory locks, extensions or session state, and
+ * are correct at every isolation level from READ COMMITTED up. Statements under `optional` need PostgreSQL itself rather than a
+ * compatible engine, and the journal works without them.
  *
- * IDs are unsigned 64-bit integers, stored as the signed ones with the same bits. `size` is that of `data` before compression.
+ * IDs are unsigned 64-bit integers, stored as signed integers with the same bits. `size` is the size of `data` before compression.
  */
 import type { Statement } from "./connection.ts";
 
@@ -34,20 +35,26 @@ export const lockTimeoutMs = 2_000;
 
 const readBatchesMax = 1_000;
 const readBytesMax = 4 * 1024 * 1024;
-/** The number of log indexes that one statement deletes, which also bounds the number of deleted rows. */
+/** Number of log indexes whose batches one statement deletes. This also bounds the number of rows that the statement deletes. */
 export const trimStep = 20_000;
 
 const withLockTimeout = `set_config('lock_timeout', '${lockTimeoutMs}', true) <> ''`;
 /** An SQL condition that makes a commit wait neither for the disk nor for a standby. Used for heartbeats, whose loss is harmless. */
 const withoutWaiting = `${withLockTimeout} AND set_config('synchronous_commit', 'off', true) <> ''`;
-/** An SQL expression that differs between any two running databases, even physical copies. It is cheaper than `optional.origin`. */
+/**
+ * An SQL expression whose value differs between any two running databases, even physical copies. It is cheaper to evaluate than
+ * `optional.origin`.
+ */
 const instanceOfHead = "pg_relation_filepath(head.tableoid) || '@' || extract(epoch FROM pg_postmaster_start_time())";
 const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 
 /** The SQL statements for PostgreSQL or a compatible engine, keyed by operation. */
 export type Statements = ReturnType<typeof statementsFor>;
 
-/** Returns the statements. With `isPostgres` they also send hints and bound their wait for locks. */
+/**
+ * Returns the journal's SQL statements. If `isPostgres` is true, they also notify other servers with `pg_notify` and set a lock
+ * timeout.
+ */
 export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
   const bounded = isPostgres ? withLockTimeout : "true";
   const instance = isPostgres ? instanceOfHead : "NULL::text";
@@ -66,7 +73,7 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       SELECT last_index, hash, term, holder, $2::bigint, $3::bigint, $11::bigint, $5::bytea FROM head
       RETURNING last_index, hash, term, holder, ${isPostgres ? hint : "$10::boolean"} AS hint`,
     },
-    // The insert adds no row, but needs the privilege and the table lock that an append needs.
+    // Checks that an append is possible. The insert adds no row, but needs the same privilege and table lock as an append.
     probeWrite: {
       name: "etcd_probe",
       text: `WITH head AS (UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded})
@@ -140,11 +147,14 @@ function checkpointStatements(bounded: string) {
 
 /** Statements whose failure is ignored. */
 export const optional = {
-  /** Decides `isPostgres`: succeeds only on an engine that has the PostgreSQL-specific functions that the statements use. */
+  /**
+   * Determines `isPostgres`: this statement succeeds only on an engine that has the PostgreSQL-specific functions that the journal
+   * uses.
+   */
   probe: {
     text: `SELECT ${withoutWaiting}, 'pg_notify(text, text)'::regprocedure, pg_relation_filepath(0), pg_postmaster_start_time()`,
   },
-  /** The first schema of the `search_path` that exists, and the one in which the journal's statements find their tables. */
+  /** Selects the first schema of the `search_path` that exists, and the schema in which the journal's tables are found. */
   schemas: {
     text: `SELECT current_schema() AS first,
       (SELECT nspname FROM pg_class JOIN pg_namespace space ON space.oid = relnamespace WHERE pg_class.oid = to_regclass('etcd_head')) AS found`,
@@ -181,8 +191,9 @@ export const optional = {
   },
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**
-   * A statement commits when the last message of its request arrives. If a server freezes or is cut off just before that message,
-   * its session keeps its row lock. `evictFrozen` terminates such sessions of other servers, which rolls their statements back.
+   * Terminates the sessions of other etcd servers that froze in the middle of a statement, which rolls their statements back. A
+   * statement commits only when the last message of its request arrives. If a server freezes or is cut off just before that
+   * message, its session keeps its row lock.
    */
   evictFrozen: {
     text: `SELECT pg_terminate_backend(pid) FROM pg_stat_activity

@@ -52,7 +52,10 @@ export class FaultyFiles {
     syncBuiltinESMExports();
   }
 
-  /** Copies a directory as a power cut would leave it: without unsynced sectors, or with a random half of them. */
+  /**
+   * Copies a directory as a power cut would leave it. Unsynced sectors are lost or, if `random` is given, each survives with
+   * probability 1/2.
+   */
   copyAfterPowerCut(from: string, { to, random }: { to: string; random?: Random | undefined }): void {
     fs.mkdirSync(to, { mode: 0o700 });
     for (const entry of fs.readdirSync(from, { withFileTypes: true })) {

@@ -1,4 +1,4 @@
-/** A gRPC and HTTP server with I/O threads, and clients for it. The tests take its calls from `seen`, and act as their handlers. */
+/** A gRPC and HTTP server with I/O threads, and clients for it. Tests take the incoming calls from `seen`, and act as the handlers. */
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import type { TestContext } from "node:test";

@@ -78,7 +78,7 @@ testBoth(
     await until(() => seen.codes.length === 1);
     assert.deepEqual([seen.codes, seen.unary], [[GrpcCode.resourceExhausted], []]);
 
-    // On a busy machine, a short deadline can pass before the request has arrived. Each further call gets twice the time.
+    // On a busy machine, a short deadline can pass before the request has arrived, so retry with twice the timeout each time.
     for (let timeoutMs = 20; seen.unary.length === 0; timeoutMs *= 2) {
       seen.codes.length = 0;
       assert.equal((await call(bytesOf(1), { timeoutMs })).ok, false);

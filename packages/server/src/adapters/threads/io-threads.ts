@@ -15,7 +15,10 @@ import { connectionExpiryMs } from "./scaling/connection-expiry.ts";
 import { SharedState } from "./shared-state.ts";
 import type { ThreadSettings } from "./thread-messages.ts";
 
-/** The interval at which the memory state is republished to the threads under memory pressure, so that they soon see it end. */
+/**
+ * Interval at which the memory state is republished to the I/O threads under memory pressure, so that they notice quickly when the
+ * pressure ends.
+ */
 const publishMs = 5;
 /** The interval at which the threads collect garbage under memory pressure. */
 const collectMs = 1000;
@@ -29,9 +32,12 @@ export interface ThreadMemory {
   onShed(streamCount: number): void;
 }
 
-/** The server whose connections the threads take over. All its gRPC methods must already be registered. */
+/**
+ * Options of `IoThreads`, which describe the server whose connections the threads take over. All gRPC methods of that server must
+ * already be registered.
+ */
 export interface IoThreadsOptions {
-  /** The most threads that may run at one time. */
+  /** Maximum number of I/O threads that may run at the same time. */
   readonly countMax: number;
   readonly start: StartThread;
   readonly grpc: GrpcServer;
@@ -121,8 +127,8 @@ export class IoThreads {
   }
 
   /**
-   * Transfers a TCP socket that has not begun to read, and calls `onClosed` when its connection has closed. Returns false if no
-   * thread can take it.
+   * Transfers a TCP socket that has not been read from to the I/O thread with the fewest connections, and calls `onClosed` when
+   * the connection has closed. Returns false if no thread can take the socket.
    */
   accept(listener: ThreadedListener, connection: { socket: Socket; onClosed(): void }): boolean {
     let least: IoThread | undefined;

@@ -7,7 +7,7 @@ import { type HttpHead, Metadata, type PeerInfo } from "@etcd-ts/wire";
 import { Channel, type ChannelMemory, type ChannelParts } from "./channel/channel.ts";
 import { bytes, integers, json, RecordCodec, type RecordOf, signal } from "./channel/record-codec.ts";
 
-/** The entries of metadata, with values as they are on the wire. */
+/** gRPC metadata as name-value pairs, with the values encoded as on the wire. */
 export type MetadataEntries = readonly (readonly [name: string, wireValue: string])[];
 
 /** A gRPC status in a form that JSON can express. */
@@ -38,38 +38,38 @@ const toMain = {
     /** The socket is closed. This is the last record of a connection. */
     closed: signal,
   },
-  /** The bytes of an HTTP/1.1 connection, which the main thread parses. */
+  /** Records that relay the bytes of an HTTP/1.1 connection, which the main thread parses. */
   http1: {
     data: bytes(),
     /** The client has half-closed the connection, and sends no more bytes. */
     end: signal,
-    /** Requests a `confirmed` once the HTTP server has room for more. */
+    /** Asks the main thread to send a `confirmed` record once its HTTP server can accept more data. */
     confirm: signal,
     /** Reports that the bytes of the main thread's last `data` record were written to the socket. */
     written: signal,
   },
   http2: {
-    /** The metadata of the connection's following calls. */
+    /** Sets the gRPC metadata for the subsequent calls on the connection. */
     metadata: json<{ entries: MetadataEntries }>(),
-    /** The head of the connection's next exchange. */
+    /** The head of the next HTTP request on the connection. */
     head: json<{ head: HttpHead }>(),
-    /** Requests a `confirmed` once the connection's earlier records have been handled. */
+    /** Requests a `confirmed` record, to be sent once the connection's earlier records have been handled. */
     confirm: signal,
   },
-  /** The first record of a request. `route` is a position in `ThreadSettings.routes`. */
+  /** Records that start a request. `route` is an index into `ThreadSettings.routes`. */
   arrival: {
-    /** A gRPC call. The payload is the request if it is unary. */
+    /** Starts a gRPC call. For a unary call, the payload is the request message. */
     call: bytes("connectionId", "route", "timeoutMs"),
     /** A unary call that failed before its request was complete. It is reported to the observer, but reaches no handler. */
     rejected: integers("connectionId", "route", "code"),
     /** An HTTP/2 request other than gRPC. The payload is its body, unless `isTooLarge` is 1. */
     exchange: bytes("connectionId", "isTooLarge"),
   },
-  /** Applies to any call or exchange. */
+  /** Records that apply to any request, whether a gRPC call or a plain HTTP request. */
   request: {
-    /** The client or a deadline has ended the request. */
+    /** Reports that the client cancelled the request, or that its deadline has passed. */
     cancel: integers("code"),
-    /** The response to a `confirm`: the request has room for more. */
+    /** The response to a `confirm` record. It means that the handler may send more data for this request. */
     confirmed: signal,
   },
   stream: {
@@ -77,10 +77,10 @@ const toMain = {
     halfClose: signal,
   },
   kvs: {
-    /** The response to the `end` of a batch: the encoded size of all key-values so far, or `kvsFailed`. */
+    /** The response to the `end` record of a batch. `sizeBytes` is the encoded size of all key-values so far, or `kvsFailed`. */
     size: integers("sizeBytes"),
   },
-  /** About the thread as a whole. The ID is 0. */
+  /** Records that concern the thread as a whole. Their `id` is 0. */
   thread: {
     /** The thread has loaded its program. */
     started: signal,
@@ -105,30 +105,30 @@ const toThread = {
     /** Asks the client to make its next calls on a new connection. Calls in flight continue. */
     goAway: signal,
   },
-  /** Applies to any call or exchange. */
+  /** Records that apply to any request, whether a gRPC call or a plain HTTP request. */
   request: {
-    /** Requests a `confirmed` once the request has room for more. */
+    /** Requests a `confirmed` record, to be sent once the I/O thread can accept more data for this request. */
     confirm: signal,
   },
-  /** These records call the methods of `UnaryCall` and `ReplyPieces`. `sizeBytes` is an unsigned 32-bit integer. */
+  /** Records that each invoke a method of `UnaryCall` or `ReplyPieces`. Their `sizeBytes` is an unsigned 32-bit integer. */
   unary: {
-    /** The trailers of the following `reply`. */
+    /** Sets the trailers for the `reply` record that follows. */
     trailers: json<{ entries: MetadataEntries }>(),
     reply: bytes(),
     fail: json<{ status: SentStatus }>(),
     beginPieces: integers("sizeBytes"),
     piece: bytes(),
-    /** Sends the collected key-values as the next piece. */
+    /** Tells the I/O thread to send the key-values that it has collected as the next piece of the response. */
     sendKvs: signal,
     abort: signal,
   },
-  /** A batch of key-values for the response of a unary call: see `RemoteKvs`. */
+  /** Records that send the I/O thread a batch of key-values for the response of a unary call. See `RemoteKvs`. */
   kvs: {
     begin: json<{ storeFile: string }>(),
     record: bytes(),
-    /** The payload is the key of a record in the store's file. */
+    /** Adds a key-value by reference: the payload is its key in the store's file, from which the I/O thread reads it. */
     key: bytes(),
-    /** Ends the batch. The I/O thread responds with `size`. */
+    /** Ends the batch of key-values. The I/O thread responds with a `size` record. */
     end: signal,
   },
   /** Each record calls the `StreamCall` method of the same name. */
@@ -152,7 +152,7 @@ const toThread = {
     abort: signal,
     refuse: signal,
   },
-  /** About the thread as a whole. The ID is 0. */
+  /** Records that concern the thread as a whole. Their `id` is 0. */
   thread: {
     /** Begins a graceful shutdown of the HTTP/2 connections. */
     drain: integers("timeoutMs"),
@@ -160,9 +160,9 @@ const toThread = {
   },
 };
 
-/** A record from an I/O thread to the main thread, in any or in the given scopes. */
+/** A record from an I/O thread to the main thread. `Scopes` optionally restricts the type to records of certain scopes. */
 export type ToMain<Scopes extends keyof typeof toMain = keyof typeof toMain> = RecordOf<typeof toMain, Scopes>;
-/** A record from the main thread to an I/O thread, in any or in the given scopes. */
+/** A record from the main thread to an I/O thread. `Scopes` optionally restricts the type to records of certain scopes. */
 export type ToThread<Scopes extends keyof typeof toThread = keyof typeof toThread> = RecordOf<typeof toThread, Scopes>;
 
 /** The main thread's end of a channel. */

@@ -1,15 +1,15 @@
 /**
- * The few numbers that all threads read without a message. The main thread writes the state of the member's memory and the number of
- * threads. Each I/O thread has a slot for the bytes that its streams buffer.
+ * Values in shared memory that all threads can read without exchanging messages. The main thread writes the member's memory state
+ * and the number of threads. Each I/O thread has a slot for the number of bytes that its streams buffer.
  */
 
 const refusesUploadsWord = 0;
 const isUnderPressureWord = 1;
 const threadCountWord = 2;
-/** The index of the first thread's slot. Slots count KiB, so that 32 bits are enough. */
+/** Index of the word that holds the first thread's slot. Slot values are in KiB, so that 32 bits are enough. */
 const firstSlotWord = 3;
 
-/** One thread's view of the shared numbers. */
+/** One thread's accessor for the memory pressure flags and counters that all threads share. */
 export class SharedState {
   readonly memory: SharedArrayBuffer;
   readonly #words: Int32Array;
@@ -24,7 +24,7 @@ export class SharedState {
     this.#words = new Int32Array(memory);
   }
 
-  /** The most threads that can run at one time. */
+  /** Maximum number of I/O threads that can run at the same time. */
   get slotCount(): number {
     return this.#words.length - firstSlotWord;
   }

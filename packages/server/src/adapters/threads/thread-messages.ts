@@ -29,7 +29,7 @@ export interface ThreadData {
 export interface ListenerSettings {
   readonly tls: TlsSnapshot | undefined;
   readonly allowsPlain: boolean;
-  /** The limit of HTTP request bodies; undefined if the listener serves only gRPC. */
+  /** Maximum size in bytes of an HTTP request body. Undefined if the listener serves only gRPC. */
   readonly bodySizeMax: number | undefined;
 }
 

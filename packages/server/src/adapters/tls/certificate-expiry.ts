@@ -1,5 +1,6 @@
 /**
- * Reads when the certificates in a TLS configuration expire. The files are reread, because listeners reload them too.
+ * Reads the expiry dates of the certificates in a TLS configuration. The files are read again on each call, because listeners also
+ * reload them.
  */
 import type { X509Certificate } from "node:crypto";
 import type { doctorpb } from "@etcd-ts/proto";
@@ -33,7 +34,7 @@ export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): do
     ...entry("client-cert-file", clientCertFile, () =>
       Math.min(...readKeyPair({ certFile: clientCertFile, keyFile: clientKeyFile }).chain.map(expiryOf)),
     ),
-    // A bundle keeps old CAs during a rotation, so the one that counts is the issuer of this member's certificate.
+    // A CA bundle still contains the old CAs during a rotation, so report the expiry of the CA that issued this member's certificate.
     ...entry("trusted-ca-file", trustedCaFile, () => {
       const all = readCertificates(trustedCaFile);
       const issuers = all.filter((ca) => own?.checkIssued(ca) === true && own.verify(ca.publicKey));

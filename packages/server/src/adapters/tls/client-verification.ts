@@ -1,6 +1,7 @@
 /**
- * Reads whether OpenSSL trusts a client certificate. Outside of its own TLS server, Node offers it only through an internal handle, which
- * any release may change. A listener therefore starts only after a handshake has shown that the handle reports an untrusted certificate.
+ * Reads whether OpenSSL trusts a client certificate. Outside of its own TLS server, Node exposes that result only through an
+ * internal handle, which any Node release may change. A listener therefore starts only after a test handshake has shown that the
+ * handle reports an untrusted certificate as an error.
  */
 import { once } from "node:events";
 import type { Socket } from "node:net";
@@ -19,7 +20,10 @@ export function verificationErrorOf(socket: TLSSocket): NodeJS.ErrnoException | 
   return (socket as unknown as Verified)._handle.verifyError() ?? undefined;
 }
 
-/** Runs an in-memory handshake with a server that trusts no CA, and throws unless `verificationErrorOf` rejects the client certificate. */
+/**
+ * A self-test of client certificate verification. Runs an in-memory handshake with a server that trusts no CA, and throws unless
+ * `verificationErrorOf` rejects the client certificate.
+ */
 export async function checkClientVerification({ chain, key }: KeyPair): Promise<void> {
   const identity = { cert: chain.join(""), key: key.export({ type: "pkcs8", format: "pem" }) };
   const secureContext = createSecureContext({ ...identity, ca: [], ciphers: "DEFAULT:@SECLEVEL=1" });

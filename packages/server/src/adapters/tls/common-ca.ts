@@ -2,7 +2,7 @@
 import type { X509Certificate } from "node:crypto";
 import { readCertificates } from "@etcd-ts/wire/node";
 
-/** Returns whether both files hold a CA with the same key. A file that is unset or unreadable holds none. */
+/** Returns whether the two files have a CA public key in common. Returns false if either file is unset or unreadable. */
 export function haveCommonCa(file: string, otherFile: string): boolean {
   const others = casIn(otherFile);
   return casIn(file).some(({ publicKey }) => others.some((other) => other.publicKey.equals(publicKey)));

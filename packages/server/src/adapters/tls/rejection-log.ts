@@ -1,7 +1,6 @@
 /**
- * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after
- * `logIntervalMs` if the rejections continue. A member with a wrong certificate retries several times per second
- * indefinitely.
+ * Rate-limited logging of rejected connections: one line per source and reason, repeated with a count after `logIntervalMs` if the
+ * rejections continue. The limit is needed because a member with a wrong certificate keeps retrying several times per second.
  *
  * At most `sourcesMax` pairs of source and reason are logged per interval. The others are counted, and the next line reports the
  * count.
@@ -21,9 +20,12 @@ export interface Rejection {
 export class RejectionLog {
   readonly #clock: Clock;
   readonly #log: Logger;
-  /** Recently logged pairs of source and reason, oldest first, with their counts of suppressed lines. */
+  /**
+   * Map from each recently logged pair of source and reason to the time of its log line and the number of lines suppressed since.
+   * Oldest first.
+   */
   readonly #told = new Map<string, { readonly loggedMs: number; suppressed: number }>();
-  /** Number of rejections since the last logged line that were not logged because `#told` was full. */
+  /** Number of rejections since the last log line that were not logged, because `#told` had reached its size limit. */
   #others = 0;
 
   constructor({ clock, log }: { readonly clock: Clock; readonly log: Logger }) {

@@ -53,7 +53,7 @@ test("several revocation lists in one file are combined", async () => {
   assert.deepEqual(revoked(toPem(await authority.revoke(["0a"])) + toPem(await authority.revoke(["0b"]))), ["a", "b"]);
 });
 
-test("an invalid revocation list is rejected with the file's name", async () => {
+test("an invalid revocation list is rejected with an error that names the file", async () => {
   const list = await authority.revoke(["0a"]);
   const certificate = new X509Certificate(authority.cert).raw;
   for (const content of ["", "junk", authority.cert, certificate, list.subarray(0, 100), Uint8Array.of(0x30, 0x80)])

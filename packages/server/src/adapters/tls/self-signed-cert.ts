@@ -19,7 +19,7 @@ export interface SelfSignedOptions {
   readonly log: Logger;
 }
 
-/** Paths as `--cert-file` and `--key-file` take them. */
+/** The paths of a certificate and its key, as given to `--cert-file` and `--key-file`. */
 export interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
@@ -44,7 +44,8 @@ export async function selfSignedCertificate(options: SelfSignedOptions): Promise
   const { dir, hosts, validityYears, clock, log } = options;
   const files = { certFile: join(dir, "cert.pem"), keyFile: join(dir, "key.pem") };
 
-  // Load the generator even for a usable certificate: an upgrade may remove the installation before the renewal is due.
+  // Load the generator even if the current certificate is usable, because an upgrade may remove the installation before the renewal is
+  // due.
   await loadGenerator();
   if (isUsable(files, options)) return files;
 

@@ -109,7 +109,7 @@ test("with client certificates required, a client with a certificate from the tr
   assert.deepEqual(admitted.map(commonNameOf), ["alice"]);
 });
 
-test("a trusted CA alone makes client certificates mandatory, as in etcd", async () => {
+test("setting a trusted CA makes client certificates mandatory even without clientCertAuth, as in etcd", async () => {
   const { port } = await start({ ...mutual, clientCertAuth: false });
   assert.deepEqual([await said(port), await said(port, alice)], ["", "hello"]);
 });

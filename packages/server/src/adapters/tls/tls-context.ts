@@ -1,4 +1,7 @@
-/** One version of the TLS keys and certificates, and the checks of remote certificates against it. `tls-material.ts` reads the files. */
+/**
+ * An immutable snapshot of the TLS keys and certificates, and the checks of remote certificates against it. `tls-material.ts`
+ * reads the files.
+ */
 import type { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import { type Verdict, verifyRemote } from "@etcd-ts/wire/node";

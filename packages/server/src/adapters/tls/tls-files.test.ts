@@ -28,7 +28,7 @@ function save(name: string, content: string | Uint8Array): string {
 const subjects = (content: string | Uint8Array) =>
   readCertificates(save("bundle", content)).map(({ subject }) => subject);
 
-test("a certificate bundle is read completely, with any text between certificates and any line endings", () => {
+test("a certificate bundle is read completely, regardless of any text between the certificates and of line endings", () => {
   const both = ["CN=server", "CN=authority"];
   const bundle = server.cert + authority.cert;
   const forms = {

@@ -23,13 +23,16 @@ export function urisIn({ subjectaltname }: PeerCertificate): readonly string[] {
   return certificateOf(undefined, subjectaltname).uris;
 }
 
-/** Returns the identity of an HTTP client from the result of its handshake. An unverified certificate gives none. */
+/**
+ * Returns the identity of an HTTP client from the result of its TLS handshake. The identity is empty unless the certificate was
+ * verified.
+ */
 export function httpTlsOf({ isVerified, certificate }: TlsPeer): HttpTls {
   if (!isVerified || certificate === undefined) return { clientCommonName: "" };
   return { clientCommonName: certificate.commonName, clientUris: certificate.uris };
 }
 
-/** Like `httpTlsOf`, for a socket of this thread. */
+/** Returns the identity in the client certificate of a socket that this thread owns, in the same form as `httpTlsOf`. */
 export function httpTlsOfSocket(socket: TLSSocket): HttpTls {
   const certificate = verifiedCertificate(socket);
   if (certificate === undefined) return { clientCommonName: "" };
@@ -56,7 +59,10 @@ export function bearsAllowedName(
   );
 }
 
-/** Returns whether a certificate has exactly one URI SAN, and it is allowed. SPIFFE requires rejecting a certificate with several. */
+/**
+ * Returns whether a certificate has exactly one URI SAN, and that URI is in `allowedUris`. SPIFFE requires rejecting a certificate
+ * with several.
+ */
 function hasAllowedUri(certificate: PeerCertificate, allowedUris: readonly string[]): boolean {
   const uris = urisIn(certificate);
   return uris.length === 1 && uris.every((uri) => allowedUris.includes(uri));
@@ -69,8 +75,8 @@ export function namesNoHost(certificate: PeerCertificate): boolean {
 }
 
 /**
- * Parses the subject alternative names (SANs), which Node gives as one string: `DNS:a, IP Address:10.0.0.1, URI:"with,
- * a comma"`.
+ * Parses the subject alternative names (SANs). Node returns them as one string, in which a value that contains a comma is quoted:
+ * `DNS:a, IP Address:10.0.0.1, URI:"with, a comma"`.
  */
 export function alternativeNamesOf({ subjectaltname = "" }: PeerCertificate): CertificateNames {
   const names = subjectaltname.match(/[^:,]+:("(?:[^"\\]|\\.)*"|[^,]*)/g) ?? [];

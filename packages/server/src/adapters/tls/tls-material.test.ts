@@ -106,7 +106,7 @@ test("a client certificate with the same subject as its CA is accepted only if t
   );
 });
 
-test("certificates from a second CA with the same name still undergo all other checks", async () => {
+test("if two trusted CAs have the same name, a certificate from the second is still checked for key usage, expiry and extensions", async () => {
   const { ExtendedKeyUsage: purpose, KeyUsageFlags: usage } = x509;
   const constraints = new x509.Extension("2.5.29.30", true, Buffer.from("3008a00630048202612e", "hex"));
   const twins = [await Authority.create("CN=twin"), await Authority.create("CN=twin")] as const;
@@ -175,7 +175,7 @@ test("a new CA, revocation list or certificate each takes effect on the next con
   const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, issuing.cert));
   assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", ""]);
   save("ca.pem", issuing.cert + next.cert);
-  // The matching key has not been written yet.
+  // Write a new server certificate, but not yet its matching key.
   save("server.pem", (await root.issue("CN=server", { serial: "20", hosts: ["localhost"] })).cert);
   clock.advance(1000);
   assert.deepEqual([await said(port, alice), await said(port, dave)], ["hello", "hello"]);
@@ -198,7 +198,7 @@ test("resuming an earlier session does not bypass a new revocation list", async 
   assert.equal(await said(port, { ...client, session }), "");
 });
 
-test("missing, truncated or invalid files leave the previous ones in use, and are logged once", async () => {
+test("if a TLS file becomes missing, truncated or invalid, the previous certificates stay in use, and each problem is logged once", async () => {
   const { port, clock, told } = await start(configOf({}, issuing.cert));
   const ways = [
     () => save("ca.pem", ""),
@@ -240,7 +240,7 @@ test("the expiry of a certificate while the member runs is logged once", async (
   assert.deepEqual(messagesAfter(1), ["the certificate has expired"]);
 });
 
-test("TLS versions and cipher suites are as configured, with Go's defaults", async () => {
+test("TLS versions and cipher suites follow the configuration, and default to those of Go", async () => {
   const protocol = async (config: Partial<TlsConfig>, options: ConnectionOptions = {}) => {
     const { port } = await start(configOf(config));
     const { said: greeting, socket } = await enter(port, options);

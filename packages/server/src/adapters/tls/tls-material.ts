@@ -227,7 +227,8 @@ async function loadMaterial(
 }
 
 /**
- * Throws if the member's client certificate and key are incomplete or do not match. Like etcd, checks this at startup.
+ * Throws if only one of the member's client certificate and key is configured, or if they do not match. As in etcd, this is
+ * checked at startup.
  */
 function checkClientPair({ clientCertFile: certFile, clientKeyFile: keyFile }: TlsConfig): void {
   if ((certFile === "") !== (keyFile === ""))

@@ -17,7 +17,7 @@ function scratch(t: TestContext): string {
 }
 
 for (const one of witnessStoreContract) {
-  test(`in a folder, ${one.name}`, (t) => {
+  test(`the folder witness store meets the contract: ${one.name}`, (t) => {
     const root = scratch(t);
     return one.run(() => open(root), assert);
   });
@@ -47,7 +47,10 @@ test("the files of old versions are deleted, and a read fails as damaged if a fi
   await assert.rejects(store.read("a"), { failure: "damaged" });
 });
 
-/** Creates an object `a` whose reads hang: opening a named pipe blocks, as any call on a hung mount does. */
+/**
+ * Returns a witness folder with an object `a` whose reads hang. The object's data file is a named pipe, and opening it blocks like
+ * any call on a hung mount.
+ */
 async function hungFolder(t: TestContext): Promise<string> {
   const root = join(scratch(t), "share");
   mkdirSync(root);

@@ -22,7 +22,10 @@ import { folderCallsUntil, unlessMissing } from "../archive/folder-access.ts";
 import type { FolderCalls } from "../archive/folder-calls.ts";
 import { TimedOperations } from "../archive/timed-operations.ts";
 
-/** Maximum attempts of one read. During a swap, a read can see no head, two heads, or a head whose data file is already deleted. */
+/**
+ * Maximum number of attempts for one read. Retries are needed because, during a swap, a read can see no `.head` file, two of them,
+ * or one whose `.data` file is already deleted.
+ */
 const readAttemptsMax = 8;
 const filePattern = /^(\d{1,15}-[0-9a-f]{16})\.(head|data)$/;
 
@@ -50,7 +53,7 @@ export class FolderWitnessStore implements WitnessStore {
         const bytes = await unlessMissing(readBounded(fs, `${folder}/${version}.data`));
         if (bytes === undefined) continue;
 
-        // The writer may have crashed between its rename and its fsync.
+        // Sync the folder before returning this version, because its writer may have crashed between its rename and its fsync.
         await fs.syncFolder(folder);
         return { bytes, version };
       }
@@ -127,7 +130,10 @@ export class FolderWitnessStore implements WitnessStore {
     return true;
   }
 
-  /** Runs an operation with a timeout. After the timeout it makes no further file system calls, and does not delay later operations. */
+  /**
+   * Runs an operation with a timeout. An operation that has timed out makes no further file system calls, and does not delay later
+   * operations.
+   */
   #run<Result>(action: string, operation: (fs: FolderCalls) => Promise<Result>): Promise<Result> {
     return this.#operations.run(action, (signal) => operation(folderCallsUntil(signal)));
   }

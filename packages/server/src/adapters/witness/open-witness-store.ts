@@ -12,7 +12,10 @@ export interface WitnessAccess {
   readonly timeoutMs?: number;
 }
 
-/** Opens a store without contacting it. The caller closes it. Rejects if the URL is invalid, with an error that does not quote it. */
+/**
+ * Opens a witness store without contacting it. The caller must close it. Rejects if the URL is invalid; the error message does not
+ * include the URL.
+ */
 export async function openWitnessStore(
   url: string,
   { ownDirs, timeoutMs = 5_000 }: WitnessAccess,

@@ -1,6 +1,6 @@
 /**
- * Decides which requests get an audit line, and formats it. The member that responds to a request writes its line, so a request
- * has one line in the whole cluster, whoever the leader is.
+ * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it, so each
+ * request has one line in the whole cluster, regardless of which member is the leader.
  */
 import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
 import type {
@@ -25,7 +25,7 @@ export interface AuditLogParts {
   readonly member: { readonly memberId: bigint; readonly admission: Admission; readonly events: MemberEvents };
   readonly writer: AuditWriter;
   readonly clock: Clock;
-  /** Whether reads and watches get lines too. */
+  /** Whether reads and watches are also written to the audit log. */
   readonly logsReads: boolean;
 }
 
@@ -74,7 +74,7 @@ export class AuditLog {
     if (isRecordedInParts(method, result)) return undefined;
 
     const event = http === undefined ? describeCall(request, result) : describeHttp({ ...request, http }, result);
-    // A client that logs in has no identity yet.
+    // A login request carries no identity yet, so after a successful login the user name is taken from its arguments.
     const isLoggedIn = kind === "login" && event.result === "ok";
     const client = isLoggedIn ? { ...request.client, user: String(event.args?.["name"]) } : request.client;
     const step = outerMethod === undefined ? undefined : method;
@@ -121,7 +121,10 @@ export class AuditLog {
   }
 }
 
-/** Returns the JSON fields of an event. Stringifying them as one object takes several times as long. */
+/**
+ * Returns the JSON fields of an event. They are concatenated by hand, because `JSON.stringify` on one object takes several times
+ * as long.
+ */
 function eventFields({ keys, moreKeys, args, revision, changed, index, status, result, error }: AuditEvent): string {
   let text = "";
   if (keys?.length === 1 && keys[0]!.rangeEnd === undefined)
@@ -138,7 +141,10 @@ function eventFields({ keys, moreKeys, args, revision, changed, index, status, r
     : `${text}"result":"${result}","error":${JSON.stringify(error)}`;
 }
 
-/** Returns whether the parts of a call have lines of their own: the nested calls of a lock or election, or the watches of a stream. */
+/**
+ * Returns whether a call is logged as one audit line per part. The parts are the nested calls of a lock or election, or the
+ * watches of a stream.
+ */
 function isRecordedInParts(method: string, { code }: RequestResult): boolean {
   // The nested calls are logged instead of the outer call, because a Lock call writes its key long before it returns.
   // The outer call fails with the code `unknown` if a nested call has failed.

@@ -50,7 +50,7 @@ test("a disk that is full for 100 ms delays the response, but does not fail the 
   assert.deepEqual(await response, [undefined, "a\n"]);
 });
 
-test("with the refuse policy, a request fails if its line cannot be written, later ones are rejected, and no line is lost", async () => {
+test("with the refuse policy, a request fails if its audit line cannot be written, later requests are rejected, and no line is lost", async () => {
   const { disk, writer, metrics, pass } = createWriter("refuse");
   disk.isFull = true;
   const response = writer.add("a\n");

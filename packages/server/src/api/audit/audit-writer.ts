@@ -9,10 +9,13 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Refusal } from "../../member/index.ts";
 import type { AuditSink, Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
 
-/** The treatment of requests while the log cannot be written: `refuse` fails those that need a line, `continue` serves them. */
+/**
+ * The policy for requests while the audit log cannot be written: `refuse` rejects those that must be audited, and `continue`
+ * serves them.
+ */
 export type AuditFailurePolicy = "refuse" | "continue";
 
-/** The destination, the policy for its failure, and the ports. */
+/** The dependencies of an `AuditWriter`: the audit sink, the policy for when the sink fails, and the clock, logger and metrics. */
 export interface AuditWriterParts {
   readonly sink: AuditSink;
   readonly onFailure: AuditFailurePolicy;
@@ -46,7 +49,10 @@ export class AuditWriter {
   #text = "";
   #count = 0;
   #batch: Promise<Refusal | undefined> | undefined;
-  /** Resolves when the quick retries have succeeded or are used up. Undefined while nothing is queued. */
+  /**
+   * A promise that resolves when the quick retries of a failed write have succeeded or are used up. Undefined while no lines are
+   * queued.
+   */
   #retrying: Promise<Refusal | undefined> | undefined;
   #isFailing = false;
   #isClosed = false;
@@ -71,7 +77,10 @@ export class AuditWriter {
     return this.#isFailing && this.#parts.onFailure === "refuse" ? notServed : undefined;
   }
 
-  /** Adds a line that ends in a newline. Resolves once the response may be sent, or to the error to send in its place. */
+  /**
+   * Queues a line, which must end in a newline. Resolves to undefined once the request's response may be sent, or to an error to
+   * send in place of the response.
+   */
   add(line: string): Promise<Refusal | undefined> {
     this.#text += line;
     this.#count++;

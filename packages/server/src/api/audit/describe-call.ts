@@ -1,4 +1,7 @@
-/** Describes v3 calls for the audit log. Text and bytes are copied only from fields that are listed here, so a new field leaks nothing. */
+/**
+ * Describes v3 calls for the audit log. Text and bytes are copied only from the fields that this file lists, so a newly added
+ * field cannot leak into the log.
+ */
 import {
   allMethods,
   DecodeError,

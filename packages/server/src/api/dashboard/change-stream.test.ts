@@ -103,7 +103,7 @@ test("a stream that starts at a compacted revision reports that changes were omi
   assert.deepEqual(await told(), ["4 put a=3", "5 put a=4"]);
 });
 
-test("endAll() ends open and later streams, whether they wait for a change or pause between batches", async (t) => {
+test("endAll() ends all open and future change streams, whether they are waiting for a change or pausing between batches", async (t) => {
   const store = new WatchFixture();
   const { next, news, streams, hasBegun } = follow(t, store);
   await hasBegun;

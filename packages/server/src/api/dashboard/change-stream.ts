@@ -1,6 +1,6 @@
 /**
- * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers cost a busy member
- * little. During a flood only the newest changes are sent.
+ * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers add little load to a busy
+ * member. If there are too many changes, only the newest are sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
@@ -10,17 +10,17 @@ import type { ChangeReport, ChangesReport } from "./reports.ts";
 import type { KeyRange } from "./request-guard.ts";
 
 /**
- * The pause after a response, which grows with its number of changes.
- * A browser needs up to a millisecond to draw each change, and a user needs longer to read it.
+ * Duration of the pause after each response: its minimum, its length per change sent, and its maximum. A browser needs up to a
+ * millisecond to draw each change, and a user needs longer to read it.
  */
 const pauseMs = { least: 200, perChange: 5, most: 1_000 };
 /** Maximum number of changes per response. It is exceeded if necessary to keep the changes of one revision together. */
 const reportedMax = 100;
-/** Maximum number of changes buffered for sending. One revision can have a million. */
+/** Maximum number of changes buffered for sending. A limit is needed because a single revision can contain a million changes. */
 const heldMax = 2_000;
 /** Maximum number of revisions by which a stream may lag behind the store. Older revisions are skipped. */
 const waitingMax = 500;
-/** Maximum number of value bytes that a line shows. */
+/** Maximum number of bytes of a value that are reported for each change. */
 const valueBytesMax = 120;
 const deletion = 1;
 
@@ -146,7 +146,7 @@ class Follower {
     return stream;
   }
 
-  /** Resumes after the last change, or skips ahead if the backlog is too large. */
+  /** Reopens the watch stream after the last change received, or skips ahead if the backlog is too large. */
   #goOn(): void {
     const oldest = this.#hub.revision - waitingMax;
     if (oldest > this.#revision) {

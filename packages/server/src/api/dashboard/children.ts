@@ -1,12 +1,12 @@
 /**
- * Lists the next names below a prefix, treating keys as paths: `a/b`, `a/c` and `d` have the children `a/` and `d`. The
- * index knows the rank of every key, so the cost of a child is independent of the number of keys below it.
+ * Lists the names directly below a prefix, treating keys as paths: the keys `a/b`, `a/c` and `d` give the children `a/` and `d`.
+ * The key index knows the rank of every key, so the cost of listing a child does not depend on the number of keys below it.
  */
 import { equalBytes, joined, successor } from "../../lib/bytes.ts";
 import { prefixRange } from "../../lib/prefix.ts";
 import type { MvccStore } from "../../state/mvcc/index.ts";
 
-/** The prefix whose children to list, and which of them. */
+/** The parameters of `childrenOf`: the prefix whose children to list, and the page of them to return. */
 export interface ChildrenRequest {
   readonly prefix: Uint8Array;
   /** The separator that ends a name. If it is empty, every key is a separate child. */
@@ -29,7 +29,7 @@ export interface Child {
 
 type Index = Pick<MvccStore, "countKeys" | "keyAt">;
 
-/** Returns children in the order of their names, as of now; a key that is the prefix itself has an empty name. */
+/** Returns the current keys and folders directly below `prefix`, sorted by name. A key that equals the prefix has an empty name. */
 export function childrenOf(store: Index, { prefix, separator, after, offset, limit }: ChildrenRequest): Child[] {
   const { end } = prefixRange(prefix);
   const behind = (name: Uint8Array) => {
@@ -55,7 +55,7 @@ function childOf(
   const separatorAt = indexOf(key, separator, prefix.length);
   if (separatorAt < 0) return { name: key.slice(prefix.length), count: 1, isKey: true };
   const folder = key.slice(0, separatorAt + separator.length);
-  // A key equal to the folder's prefix would sort first.
+  // If the folder's prefix is itself a key, it is the first key in the folder.
   const first = store.keyAt({ start: folder }, 0);
   return {
     name: folder.subarray(prefix.length),
@@ -69,7 +69,7 @@ function isFolder(name: Uint8Array, separator: Uint8Array): boolean {
   return isLonger && equalBytes(name.subarray(-separator.length), separator);
 }
 
-/** Returns the first index of the separator at or after `from`; -1 if it is empty or not found. */
+/** Returns the first index of `separator` in `key` at or after `from`, or -1 if the separator is empty or not found. */
 function indexOf(key: Uint8Array, separator: Uint8Array, from: number): number {
   const [first] = separator;
   if (first === undefined) return -1;

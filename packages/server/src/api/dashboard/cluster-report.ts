@@ -1,4 +1,7 @@
-/** The cluster as one member sees it: its own state, the reports of the others, and Raft's view of those that send no report. */
+/**
+ * Builds the dashboard's view of the cluster from this member's own state, the other members' reports, and Raft's view of the
+ * members that send no report.
+ */
 import { AlarmType } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
@@ -8,7 +11,7 @@ import { type MemberReport, reportOf } from "./member-report.ts";
 import type { ReportCollector } from "./report-collector.ts";
 import type { ClusterReport, MemberSummary } from "./reports.ts";
 
-/** This member, and the sources of information about the other members. */
+/** The inputs of `clusterReport`: this member, and the sources of information about the other members. */
 export interface ClusterReportParts {
   readonly member: FullMember;
   readonly reports: Pick<ReportCollector, "reportOf">;
@@ -65,12 +68,13 @@ function memberSummary(one: ReadonlyMember, report: MemberReport | undefined, vi
   const { member, own, committed, leaderReport, contactWith } = view;
   const id = formatId(one.id);
   const { isReachable, sinceMs } = contactWith(one.id);
-  // A Go member sends no report, but the leader knows the last index of its log.
+  // A Go etcd member sends no report, but the leader knows the last index of that member's log.
   const heldIndex = isReachable ? leaderReport?.heldIndexes[id] : undefined;
   const known = isReachable ? report : undefined;
   const alarms = member.alarms.get(AlarmType.NONE).filter(({ memberId }) => memberId === one.id);
   const isSelf = one.id === member.memberId;
-  // The reports differ in age, so a follower's can be ahead of the leader's. The leader itself is never behind.
+  // The reports were fetched at different times, so a follower's index can be ahead of the leader's. The leader itself is never shown
+  // as lagging.
   const isLeader = one.id === member.leaderId;
   const raftIndex = known?.raftIndex ?? heldIndex;
   return {
@@ -108,6 +112,6 @@ function lagOf(report: MemberReport | undefined, view: View & { readonly heldInd
   if (leaderReport === undefined || heldIndex === undefined)
     return Math.max(0, committed - (report?.appliedIndex ?? committed));
   const { raftIndex = 0, appliedIndex = 0 } = report ?? {};
-  // A new leader does not know its followers' match indexes yet.
+  // Also consider the follower's own index, because a new leader does not know its followers' match indexes yet.
   return Math.max(0, leaderReport.raftIndex - Math.max(heldIndex, raftIndex)) + Math.max(0, raftIndex - appliedIndex);
 }

@@ -10,7 +10,10 @@ import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { ClusterEvent } from "./reports.ts";
 
 const eventsMax = 200;
-/** Time before a member that was never reached is reported as unreachable. Members that start together need it to find each other. */
+/**
+ * Grace period before a member that has never been reached is reported as unreachable. Members that start together need this time
+ * to connect to each other.
+ */
 const startupGraceMs = 5_000;
 
 /** Whether another member is reachable, and since when. */

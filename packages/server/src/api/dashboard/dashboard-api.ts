@@ -1,4 +1,7 @@
-/** The routes below `api/` that the page requests, except those of v3 and v2. With `member=ID`, some are forwarded to another member. */
+/**
+ * Serves the routes below `api/` that the dashboard page requests, except for the v3 and v2 APIs. Some routes accept `member=ID`,
+ * which forwards the request to that member.
+ */
 import { grpcCodes, KeyValue } from "@etcd-ts/proto";
 import { diagnose } from "../../features/doctor/index.ts";
 import { joined } from "../../lib/bytes.ts";
@@ -20,7 +23,7 @@ import type { DashboardPeers, ReportCollector } from "./report-collector.ts";
 import type { ChildReport, ClusterReport, LockReport, QuotaReport, SlowRequest } from "./reports.ts";
 import type { KeyRange, RequestGuard } from "./request-guard.ts";
 
-/** The member, and the recorders of its activity. */
+/** The dependencies of the dashboard API: the member, and the components that record its activity. */
 export interface DashboardApiParts extends ActivitySources {
   readonly clock: Pick<Clock, "wallMs">;
   readonly peers: DashboardPeers;
@@ -35,7 +38,7 @@ export interface DashboardApiParts extends ActivitySources {
 }
 
 const childrenMax = 1_000;
-/** Maximum number of bytes reported of the value of a lock holder or an election candidate. */
+/** Maximum number of value bytes that are reported for a lock holder or an election candidate. */
 const lockValueBytesMax = 256;
 const slash = Uint8Array.of(0x2f);
 const noBytes = new Uint8Array(0);
@@ -117,7 +120,10 @@ export class DashboardApi {
     return (await this.#requestPeer(query, historyPath(sinceMs))) ?? jsonResponse(this.#parts.history.since(sinceMs));
   }
 
-  /** Requests `path` from the member in the `member` parameter, and returns its response or an error. Undefined for this member. */
+  /**
+   * Requests `path` from the member that the `member` query parameter names, and returns its response or an error. Returns
+   * undefined if the parameter is absent or names this member.
+   */
   async #requestPeer(query: URLSearchParams, path: string): Promise<HttpResponse | undefined> {
     const { member, peers } = this.#parts;
     const wanted = query.get("member") ?? formatId(member.memberId);
@@ -137,7 +143,7 @@ export class DashboardApi {
     return errorResponse(503, `${other.name || wanted} is unreachable`, grpcCodes.unavailable);
   }
 
-  /** Responds with a report of the member that the query names, after passing it through `filter`. */
+  /** Responds with the `topic` report of the member that the query names, after passing the report through `filter`. */
   async #activity<Topic extends ActivityTopic>(
     topic: Topic,
     query: URLSearchParams,

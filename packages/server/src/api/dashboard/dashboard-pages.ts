@@ -14,7 +14,7 @@ import { errorResponse } from "./json-responses.ts";
 /** The header that the dashboard page sends with every request. Writes without it are rejected, to prevent CSRF. */
 export const pageHeader = "x-etcd-dashboard";
 
-/** The files of the page, and the handler of the routes below `api/`. */
+/** The dashboard's static files, and the handlers of its API routes. */
 export interface DashboardPagesParts {
   readonly files: PageFiles;
   readonly api: DashboardApi;

@@ -26,7 +26,10 @@ export class FigureHistory {
   readonly #clock: Clock;
   readonly #onSecond: () => void;
   readonly #tracks: readonly [Track, Track];
-  /** The offset of the wall clock from the monotonic clock that numbers the steps. */
+  /**
+   * The difference between the wall clock and the monotonic clock. Steps are numbered by the monotonic clock, and this offset
+   * converts them to wall time.
+   */
   #calendarMs: number;
   #timer: Timer | undefined;
 
@@ -75,7 +78,7 @@ export class FigureHistory {
     if (Math.abs(calendarMs - this.#calendarMs) > driftMsMax) this.#calendarMs = calendarMs;
     for (const track of this.#tracks) {
       const step = Math.floor(nowMs / track.stepMs) - 1;
-      // A timer may fire slightly early.
+      // Skip the sample if its step has not ended yet or is already stored, because a timer may fire slightly early.
       if (nowMs - track.sampledMs < track.stepMs / 2 || step < track.ring.end) continue;
       track.ring.add(step, track.sampler.take((nowMs - track.sampledMs) / 1000));
       track.sampledMs = nowMs;

@@ -3,14 +3,14 @@
  * once, and new steps overwrite the oldest.
  */
 
-/** The size of a ring, and its first step. */
+/** The dimensions of a `FigureRing` (time steps, and metrics per step), and the index of its first step. */
 export interface RingOptions {
   readonly steps: number;
   readonly figures: number;
   readonly begin: number;
 }
 
-/** A fixed-size ring buffer with one value per figure and step. */
+/** A fixed-size ring buffer with one value per graphed metric ("figure") and time step. */
 export class FigureRing {
   readonly #options: RingOptions;
   readonly #values: Float32Array;
@@ -22,17 +22,17 @@ export class FigureRing {
     this.#end = options.begin;
   }
 
-  /** Number of the oldest step that is kept. */
+  /** Index of the oldest step that is still in the ring. */
   get first(): number {
     return Math.max(this.#options.begin, this.#end - this.#options.steps);
   }
 
-  /** Number of the step that comes next. */
+  /** Index of the next step to be stored, one past the newest step in the ring. */
   get end(): number {
     return this.#end;
   }
 
-  /** Stores the values of one step. Skipped steps before it get the same values, as one sample covers them all. */
+  /** Stores the values of one step. Any skipped steps before it get the same values, because this one sample covers them all. */
   add(step: number, values: Float32Array): void {
     const { steps, figures } = this.#options;
     const from = Math.max(this.#end, step + 1 - steps);
@@ -40,7 +40,7 @@ export class FigureRing {
     this.#end = step + 1;
   }
 
-  /** Returns the values of one figure from `step` to the newest step. `step` must still be in the ring. */
+  /** Returns the values of the metric with index `figure`, from `step` to the newest step. `step` must still be in the ring. */
   from(step: number, figure: number): number[] {
     const { steps, figures } = this.#options;
     const count = Math.max(0, this.#end - step);

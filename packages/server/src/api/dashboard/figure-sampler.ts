@@ -1,6 +1,6 @@
 /**
- * Derives the figures of the dashboard's graphs from the metrics that a member keeps anyway. It runs every second, also when no
- * dashboard is open, so it skips the histograms that have no new observations.
+ * Computes the values for the dashboard's graphs from the member's existing metrics. It runs every second, even when no dashboard
+ * is open, so it saves time by skipping histograms that have no new observations.
  */
 import { durationSteps, quantileMs } from "../../lib/duration-counts.ts";
 import type { MetricsReader, ReadableSeries } from "../../ports/index.ts";
@@ -16,7 +16,7 @@ export interface Levels {
   readonly cpuSeconds: number;
 }
 
-/** The sources of the sampled figures. */
+/** The sources of the values that a `FigureSampler` samples for the dashboard's graphs. */
 export interface FigureSources {
   readonly metrics: MetricsReader;
   levels(): Levels;
@@ -28,7 +28,10 @@ interface Counted {
   before: number;
 }
 
-/** The sampling state of a group of latency histograms. Their median is stored at index `at`, and their 99th percentile at `at + 1`. */
+/**
+ * The sampling state of a group of latency histograms. In a sample, the median is stored at index `at`, and the 99th percentile at
+ * `at + 1`.
+ */
 interface Timed {
   readonly at: number;
   readonly groups: readonly SeriesGroup[];
@@ -102,7 +105,10 @@ export class FigureSampler {
     this.take(1);
   }
 
-  /** Returns the values for the `seconds` since the last call, in the order of `figureNames`; `NaN` where nothing was measured. */
+  /**
+   * Returns the metric values for the interval since the last call, which lasted `seconds`. They are in the order of
+   * `figureNames`, with `NaN` where nothing was measured.
+   */
   take(seconds: number): Float32Array {
     const values = new Float32Array(figureNames.length);
 
@@ -127,7 +133,7 @@ export class FigureSampler {
   }
 }
 
-/** Returns the durations that were observed since the last call; undefined if there are none. */
+/** Returns the bucket counts of the durations that were observed since the last call, or undefined if there are none. */
 function takeDurations(timed: Timed): Float64Array | undefined {
   let count = 0;
   for (const group of timed.groups) count += group.total();
@@ -164,7 +170,7 @@ class SeriesGroup {
     this.#isWanted = isWanted;
   }
 
-  /** Returns the sum of all values as of now. */
+  /** Returns the sum of the current values of all series in the group. */
   total(): number {
     let sum = 0;
     for (const series of this.#series()) sum += series.value();

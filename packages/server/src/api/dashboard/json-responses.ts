@@ -22,7 +22,7 @@ export function jsonLines(values: AsyncIterable<object>): HttpResponse {
   return { status: 200, headers, body: lines() };
 }
 
-/** Returns an error with its gRPC code, for programs, and its text, for people. */
+/** Returns a JSON error response that contains a gRPC status code and a human-readable message. */
 export function errorResponse(status: number, message: string, code: number): HttpResponse {
   return { status, headers, body: JSON.stringify({ error: message, message, code }) };
 }

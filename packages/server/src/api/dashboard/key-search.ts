@@ -6,7 +6,7 @@ import type { MvccStore } from "../../state/mvcc/index.ts";
 const examinedMax = 5_000;
 const foundMax = 200;
 
-/** One step of a search among the keys with a prefix. */
+/** The parameters of one step of a substring search among the keys with a prefix. */
 export interface KeySearch {
   readonly prefix: Uint8Array;
   readonly text: Uint8Array;
@@ -14,7 +14,7 @@ export interface KeySearch {
   readonly after: Uint8Array | undefined;
 }
 
-/** The matches of one step, in key order. */
+/** The keys that one step of a search found, in key order. */
 export interface KeySearchResult {
   readonly keys: readonly Uint8Array[];
   /** The last key examined, without the prefix; undefined if the search is complete. */

@@ -1,4 +1,7 @@
-/** Remembers which client created each lease through this member, to name the holders of locks. A restart clears it. */
+/**
+ * Remembers which client granted each lease through this member, so that the dashboard can name the holders of locks. The records
+ * are lost on restart.
+ */
 import { LeaseGrantResponse, services } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import type { Client, RequestObserver } from "../../member/index.ts";
@@ -35,7 +38,7 @@ export class LeaseOwners {
     if (this.#owners.size < ownersMax) this.#owners.set(id, { user, commonName, address, at: this.#clock.wallMs() });
   };
 
-  /** Returns the owner; undefined if the lease was not created through this member. */
+  /** Returns the client that granted a lease, or undefined if the lease was not granted through this member. */
   ownerOf(lease: bigint): LeaseOwner | undefined {
     return this.#owners.get(lease);
   }

@@ -1,18 +1,22 @@
 /**
- * Finds locks and elections by the form of their keys. In all etcd clients, a holder or waiter has a key made of the lock's name, a
- * slash and its lease ID in hexadecimal. The oldest key holds the lock.
+ * Finds locks and elections by the form of their keys. In all etcd clients, a holder or waiter has a key made of the lock's name,
+ * a slash and its lease ID in hexadecimal. The oldest key holds the lock.
  *
- * Clients wait for every earlier key below the name, whatever its form, so a foreign key, such as data, can block a lock.
+ * Clients wait for every older key under the lock's prefix, whatever its form, so an unrelated key, such as application data, can
+ * block a lock.
  */
 
 import { prefixEnd } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
 
-/** Maximum number of leased keys to examine. A cluster with more shows only some of its locks. */
+/**
+ * Maximum number of leased keys that are examined to find locks. If a cluster has more leased keys, the dashboard shows only some
+ * of its locks.
+ */
 const keysMax = 50_000;
 
-/** Maximum number of keys examined in the search for foreign keys: per lock, and in total. */
+/** Maximum number of keys examined when searching for keys that block a lock without being lock keys: per lock, and in total. */
 const searchedPerLockMax = 5_000;
 const searchedMax = 20_000;
 
@@ -27,7 +31,7 @@ export interface QueuedKey {
   readonly isForeign?: true;
 }
 
-/** A lock by its name, with its queue: the holder is first. */
+/** A lock's name and its queue of keys. The first key in the queue holds the lock. */
 export interface Lock {
   readonly name: Uint8Array;
   readonly queue: readonly QueuedKey[];
@@ -48,7 +52,10 @@ export function locksOf(member: FullMember): Lock[] {
   });
 }
 
-/** Returns the lock with a new holder if the oldest key below its name is not a lock key, such as data; otherwise returns it unchanged. */
+/**
+ * If the oldest key under the lock's prefix is not a lock key (application data, for example), returns the lock with that key as
+ * its holder. Otherwise returns the lock unchanged.
+ */
 function withForeignHolder(
   { lessor, store }: FullMember,
   { lock, start, searchedCount }: { lock: Lock; start: Uint8Array; searchedCount: number },

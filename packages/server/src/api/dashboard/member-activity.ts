@@ -1,6 +1,6 @@
 /**
- * Reports that each member gives about itself: slow requests, watchers, clients, lock holders and backup. The reports are
- * unfiltered; the member that serves the page applies the caller's permissions.
+ * The activity reports that each member produces about itself: slow requests, watchers, clients, lock holders and backup status.
+ * They are unfiltered; the member that serves the dashboard page applies the caller's permissions.
  */
 
 import type { FullMember } from "../../features/index.ts";
@@ -17,16 +17,16 @@ const watchedMax = 200;
 /** Maximum number of watched ranges that are examined to find those with the most watchers. */
 const rangesMax = 20_000;
 
-/** The sources of the reports. */
+/** The sources of the activity reports in `activityReports`. */
 export interface ActivitySources {
   readonly member: FullMember;
   readonly slow: SlowRequests;
   readonly owners: LeaseOwners;
-  /** Returns why the audit log makes the member refuse requests, if it does. */
+  /** Returns the audit log error that makes the member refuse requests, or undefined if there is none. */
   readonly auditFailure?: (() => string | undefined) | undefined;
 }
 
-/** Map from each topic to the function that builds this member's report on it, as a JSON value. */
+/** Map from each topic to the function that builds this member's report on that topic, as a JSON value. */
 export const activityReports = {
   slow: slowestRequests,
   watchers: watchedRanges,
@@ -35,10 +35,10 @@ export const activityReports = {
   backup: ({ member }: ActivitySources) => ({ status: member.backupStatus() }),
 } as const;
 
-/** The name of a report. */
+/** The name of one kind of activity report, such as `slow` or `watchers`. */
 export type ActivityTopic = keyof typeof activityReports;
 
-/** The report on a topic. */
+/** The type of a member's activity report on `Topic`. */
 export type Activity<Topic extends ActivityTopic> = ReturnType<(typeof activityReports)[Topic]>;
 
 function slowestRequests({ slow }: ActivitySources): SlowRequest[] {

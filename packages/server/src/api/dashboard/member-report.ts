@@ -1,4 +1,4 @@
-/** The section of the peer report that the dashboard shows. */
+/** The dashboard's section of the report that each member serves to its peers. */
 
 import type { FullMember } from "../../features/index.ts";
 import { jsonSection, type ReportSection } from "../../member/index.ts";
@@ -24,11 +24,11 @@ export interface MemberReport {
   readonly witness?: WitnessHealth;
   /** The round-trip time to each other member, keyed by ID. */
   readonly latenciesMs: Readonly<Record<string, number>>;
-  /** The last log index of each member, by ID. Only the leader reports it. */
+  /** Map from member ID to the last log index of that member. Only the leader reports these indexes. */
   readonly heldIndexes: Readonly<Record<string, number>>;
 }
 
-/** Returns a member's current report. `auditFailure` is the reason why its audit log makes it refuse requests. */
+/** Returns a member's current report. `auditFailure` is the audit log error, if any, that makes the member refuse requests. */
 export function reportOf(member: FullMember, auditFailure?: string): MemberReport {
   const { options, store, cluster, leaderId, membership, memberId } = member;
   const { commit, applied } = member.raftStatus();

@@ -1,6 +1,6 @@
 /**
- * Polls the other members' reports while the dashboard is open: each at most twice a second, with one request in
- * flight. A hung member keeps its connections for seconds, but is detected here because it stops responding.
+ * Polls the other members for their reports while the dashboard is open. Each member is polled at most twice a second, with one
+ * request in flight. A hung member keeps its connections open for seconds, but polling detects it because it stops responding.
  */
 import { requestSection } from "../../member/index.ts";
 import type { Clock, PeerClient, PeerRequest } from "../../ports/index.ts";
@@ -12,7 +12,7 @@ const pauseMs = 450;
 const foreignPauseMs = 30_000;
 /** Response time above which a member counts as unresponsive. Members normally respond within milliseconds. */
 const silenceMs = 700;
-/** How long a member's last report is shown. */
+/** Time for which the dashboard keeps showing a member's most recent report. */
 const freshMs = 5_000;
 /** How long the first dashboard request waits for the members' reports. */
 const firstWaitMs = 250;
@@ -24,7 +24,7 @@ export interface DashboardPeers extends PeerClient {
 }
 
 interface PollState {
-  /** The index of the member's address that is polled. */
+  /** Index, in the member's list of addresses, of the address to poll. */
   urlAt: number;
   askedMs: number;
   isWaiting: boolean;

@@ -7,7 +7,7 @@
 /** The response of `api/cluster`: the cluster as the responding member sees it now. */
 export interface ClusterReport {
   readonly now: number;
-  /** Id of the member that responds. */
+  /** The ID of the member that produced this response. */
   readonly self: string;
   readonly clusterId: string;
   /** The cluster version; `null` until the members have agreed on one. */
@@ -17,11 +17,11 @@ export interface ClusterReport {
   readonly leader: string | null;
   /** The store size at which writes are rejected; `null` if there is no quota. */
   readonly quotaBytes: number | null;
-  /** Whether this member refuses changes that come from the page. */
+  /** Whether this member rejects writes from the dashboard. */
   readonly isReadOnly: boolean;
   /** Security warnings: APIs that are open without a login although authentication is enabled. */
   readonly warnings?: readonly string[];
-  /** The fullest prefix quota of those whose keys the caller may read; absent if there is none. */
+  /** The prefix quota that is closest to its limit, among those whose keys the caller may read. Absent if there is none. */
   readonly fullestQuota?: QuotaReport | undefined;
   /** The response of the Replica.Status RPC. */
   readonly replica?: {
@@ -35,7 +35,7 @@ export interface ClusterReport {
   /** All members, sorted by name and then by ID. */
   readonly members: readonly MemberSummary[];
   readonly alarms: readonly AlarmReport[];
-  /** Changes since this member started, the latest first. */
+  /** The cluster events since this member started, newest first. */
   readonly events: readonly ClusterEvent[];
 }
 
@@ -75,7 +75,7 @@ export interface MemberSummary {
   readonly latenciesMs: Readonly<Record<string, number>>;
   /** The names of the alarms raised for this member, such as NOSPACE or CORRUPT. */
   readonly alarms: readonly string[];
-  /** Descriptions of the member's other problems. */
+  /** Descriptions of the member's problems, other than alarms. */
   readonly errors: readonly string[];
   /** Whether the member's requests to the backup destination fail. Only root may see the error. */
   readonly isBackupFailing: boolean;
@@ -87,7 +87,10 @@ export interface MemberSummary {
 
 /** A member's view of the cluster's witness. Only root may see its URL and errors. */
 export interface WitnessHealth {
-  /** Whether half of the voters rely on the witness's vote for a quorum. A member that follows a leader reports false. */
+  /**
+   * Whether a group of half of the voters is relying on the witness's vote to form a quorum. A member that follows a leader
+   * reports false.
+   */
   readonly isDegraded: boolean;
   readonly isFailing: boolean;
 }
@@ -122,11 +125,11 @@ export interface ClusterEvent {
   readonly isBad: boolean;
 }
 
-/** Names of the series in `api/history`, in this order. */
+/** The names of the time series in `api/history`, in the order in which a sample stores their values. */
 export const figureNames = [
-  // Rates per second, by kind. Writes count on the member that received them, watch events on the one that sends them.
+  // Rates per second, by kind. Writes are counted on the member that received them, and watch events on the member that sends them.
   ...["put", "range", "txn", "delete", "watchEvents", "lease", "v2Get", "v2Set", "refused"],
-  // Median and 99th percentile latency in milliseconds: of all reads and all writes, then by kind.
+  // Median and 99th percentile latency in milliseconds: first of all reads and all writes, then of each kind of request.
   ...["readP50", "readP99", "writeP50", "writeP99", "putP50", "putP99", "rangeP50", "rangeP99", "txnP50", "txnP99"],
   ...["deleteP50", "deleteP99", "v2GetP50", "v2GetP99", "v2SetP50", "v2SetP99"],
   // WAL fsync latency in milliseconds.
@@ -143,7 +146,7 @@ export const figureNames = [
   ...["commitP50", "commitP99"],
 ] as const;
 
-/** The name of one series. */
+/** The name of one time series in a `HistoryReport`. */
 export type FigureName = (typeof figureNames)[number];
 
 /** The response of `api/history`: the time series of one member, with one value per sampling interval. */
@@ -151,7 +154,10 @@ export interface HistoryReport {
   /** The time at which the first sampling interval begins. */
   readonly startMs: number;
   readonly stepMs: number;
-  /** All series have the same length. A value is `null` if there was nothing to measure, as in a second without requests. */
+  /**
+   * Map from each metric's name to its values. All series have the same length. A value is `null` if there was nothing to measure,
+   * as in a second without requests.
+   */
   readonly series: Readonly<Record<FigureName, readonly (number | null)[]>>;
 }
 
@@ -193,13 +199,13 @@ export interface WatchedReport {
   readonly count: number;
 }
 
-/** A client that holds a lock or an election, or waits for it. */
+/** The key of a client that holds a lock or leads an election, or that waits to do so. */
 export interface LockKey {
   readonly key: string;
   readonly lease: string;
   /** The revision at which the key was created. The key with the lowest one holds the lock. */
   readonly createRevision: number;
-  /** The start of the key's value: in an election, what the candidate proclaims. `null` if the key is gone. */
+  /** A prefix of the key's value; in an election, this is the value that the candidate proclaims. `null` if the key no longer exists. */
   readonly value: string | null;
   /** True for a key that blocks the lock although it is not a lock key, such as data stored below the lock's name. */
   readonly isForeign?: true;
@@ -220,11 +226,14 @@ export interface ChangeReport {
   readonly revision: number;
   /** Whether the key did not exist before. */
   readonly isNew: boolean;
-  /** The start of the new value or, for a deletion, of the last value; `null` if that is no longer available. */
+  /** A prefix of the new value or, for a deletion, of the deleted value. `null` if the value is no longer available. */
   readonly value: string | null;
 }
 
-/** Changes since the previous response of the stream `api/changes`. The first response is empty and signals that the stream is open. */
+/**
+ * One message of the `api/changes` stream: the changes since the previous message. The first message is empty and signals that the
+ * stream is open.
+ */
 export interface ChangesReport {
   /** The revision up to which all changes were sent or omitted. A client that reconnects resumes after this revision. */
   readonly revision: number;

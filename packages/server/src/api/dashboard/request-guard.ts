@@ -1,6 +1,7 @@
 /**
- * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees the keys that its user may read.
- * Each request is checked by the v3 call that would reveal the same data, so rate limits and the audit log apply to it too.
+ * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees only the keys that its user
+ * may read. Each request is checked by making the v3 call that would reveal the same data, so rate limits and the audit log apply
+ * to it too.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";
@@ -15,11 +16,11 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** The JSON gateway and the authentication state. */
+/** The dependencies of a `RequestGuard`: the JSON gateway and the authentication state. */
 export interface RequestGuardParts {
   readonly gateway: HttpRoute;
   readonly auth: Auth;
-  /** Returns the authenticated sender of a request, or an empty string. */
+  /** Returns the name of the authenticated user who sent a request, or an empty string. */
   userOf(request: HttpRequest): string;
   /** Returns whether the sender of a request may read these keys, without making a call. */
   mayRead(request: HttpRequest, keys: KeyRange): boolean;
@@ -49,7 +50,10 @@ export class RequestGuard {
     return this.#parts.mayRead(request, keys);
   }
 
-  /** Returns whether the caller may see the requests of a user: its own, or anybody's with the role `root`. */
+  /**
+   * Returns whether the caller may see the requests of `user`. Callers may see their own requests, and those with the role `root`
+   * may see everyone's.
+   */
   maySeeRequestsOf(request: HttpRequest, user: string | undefined): boolean {
     const { store } = this.#parts.auth;
     if (!store.isEnabled) return true;
@@ -71,7 +75,7 @@ export class RequestGuard {
   /** Returns an error response if authentication is enabled and the caller lacks the role `root`; otherwise undefined. */
   async refusalUnlessRoot(request: HttpRequest): Promise<HttpResponse | undefined> {
     if (!this.#parts.auth.store.isEnabled) return undefined;
-    // This call requires root, and works without a quorum.
+    // Use this call as a permission probe: it requires root, and works without a quorum.
     const response = await this.#ask(request, "/v3/usage/clients", {});
     return response.status === 200 ? undefined : response;
   }

@@ -1,6 +1,6 @@
 /**
- * The slowest requests of the last 15 minutes. The request metrics pass on only requests slower than `floorMs`, which rises so that ten
- * per minute are kept. All other requests cost one comparison.
+ * Records the slowest requests of the last 15 minutes. The request metrics report a request only if it is slower than `floorMs`,
+ * so other requests cost one comparison. `floorMs` rises as needed to keep ten requests per minute.
  */
 import {
   DeleteRangeRequest,
@@ -25,7 +25,7 @@ const keyBytesMax = 4_096;
 /** A request that was slow. */
 export interface SlowEntry {
   readonly kind: string;
-  /** The first key or range that the request names; undefined if it names none, or if the keys are too long. */
+  /** The first key or range in the request; undefined if there is none, or if its keys exceed `keyBytesMax`. */
   readonly keys: NamedKeys | undefined;
   readonly ms: number;
   readonly endedMs: number;
@@ -45,7 +45,7 @@ const { KV } = services;
 
 /** Keeps the slowest requests of the last 15 minutes. */
 export class SlowRequests {
-  /** The current threshold, below which requests are ignored. */
+  /** The current latency threshold in milliseconds. Faster requests are not recorded. */
   floorMs = leastMs;
   readonly #clock: Clock;
   readonly #userOf: (call: HandledCall) => string;
@@ -57,7 +57,7 @@ export class SlowRequests {
     this.#clock = clock;
   }
 
-  /** Records a finished v3 call, and copies the data that it keeps. */
+  /** Records a finished v3 call. Its keys are copied, so that the entry does not retain the request message. */
   addCall(path: string, call: HandledCall, tookMs: number): void {
     const { message, answerBytes, peer } = call;
     const { isBlocking, hasPassword } = methodRulesOf(path);

@@ -28,7 +28,7 @@ function refusalOf(path: string, body: string): string | null {
 }
 
 for (const path of new Set(recorded.map(([path]) => path))) {
-  test(`the gateway of 3.4 rejects the same input at ${path} as etcd 3.4.23, with the same text`, () => {
+  test(`the 3.4 gateway dialect rejects the same input at ${path} as etcd 3.4.23, with the same error message`, () => {
     const expected = recorded.filter((one) => one[0] === path);
     assert.deepEqual(
       expected.map(([, body]) => [path, body, refusalOf(path, body)]),
@@ -50,7 +50,7 @@ for (const [body, message] of taken) {
     assert.deepEqual(messageFromRaw(PutRequest, loneRawValue(body)), message));
 }
 
-test("every API message round-trips through JSON", () => {
+test("every etcdserverpb message round-trips through the JSON writer and the JSON reader of the 3.4 dialect", () => {
   for (const type of messageTypes.filter(({ typeName }) => typeName.startsWith("etcdserverpb."))) {
     fc.assert(
       fc.property(arbitraryMessage(type), (message) => {

@@ -21,7 +21,7 @@ export interface GatewayDialect {
   readonly missingPaths: readonly string[];
   /** Returns the HTTP status for a gRPC status code. */
   httpStatusOf(grpc: number): number;
-  /** Yields the requests of a body one after the other; throws where one is malformed. */
+  /** Parses and yields the requests in a body one at a time. Throws on reaching a malformed request. */
   readRequests(
     method: MethodInfo<unknown, unknown>,
     body: string,
@@ -41,12 +41,15 @@ export const gatewayOf37: GatewayDialect = {
 /** The methods that have no gateway path in etcd 3.4: those added later, and HashKV, which 3.4 serves only over gRPC. */
 const younger = [...allMethods.filter(({ path }) => methodRulesOf(path).isAfter34), services.Maintenance.HashKV];
 
-/** Accepts the same requests as 3.4, with the same error messages. A stream without a valid request fails with `unknown`, as in 3.4. */
+/**
+ * The gateway dialect that accepts the same requests as etcd 3.4, with the same error messages. As in 3.4, a stream without a
+ * valid request fails with the gRPC code `unknown`.
+ */
 export const gatewayOf34: GatewayDialect = {
   missingPaths: younger.flatMap(({ gatewayPaths }) => gatewayPaths),
   httpStatusOf: gatewayStatusOf34,
   *readRequests(method, body, form) {
-    // Bytes as UTF-8 text are an extension that etcd does not have.
+    // `?encoding=utf8` is an extension that etcd 3.4 does not have, so the 3.7 reader handles it.
     if (form === "utf8") return yield* gatewayOf37.readRequests(method, body, form);
     try {
       for (const value of rawValues(body)) yield messageFromRaw(method.request, value);

@@ -119,7 +119,7 @@ test("each stream message up to 4 MiB is one chunk, because clients treat a chun
   await reading;
 });
 
-test("a very large revision is one line of a watch, written in small pieces", async () => {
+test("the watch response for a very large revision is a single JSON line that is written in small chunks", async () => {
   const { host, post, json } = await fixture();
   const values = Array.from({ length: 50 }, (_, i) => String(i % 10).repeat(100_000));
   for (const [i, value] of values.entries()) await json("/v3/kv/put?encoding=utf8", { key: `a${100 + i}`, value });
@@ -149,7 +149,7 @@ test("a very large revision is one line of a watch, written in small pieces", as
   await reading;
 });
 
-test("a keepalive with one request sends one response, and then ends the stream", async () => {
+test("a LeaseKeepAlive call with one request sends one response, and then ends the stream", async () => {
   const { host, post, json } = await fixture();
   await json("/v3/lease/grant", { ID: "7", TTL: 60 });
   const { body } = await post("/v3/lease/keepalive", '{"ID":7}');

@@ -33,12 +33,12 @@ const textHeaders = { "Content-Type": "text/plain; charset=utf-8", "X-Content-Ty
 /** Maximum number of requests in the body of a streaming call. */
 const requestsMax = 10_000;
 const encoder = new TextEncoder();
-// A byte order mark is not valid JSON, so it must not be stripped.
+// Keep a byte order mark instead of stripping it, so that the body is rejected as invalid JSON.
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const lineStart = encoder.encode('{"result":');
 const lineEnd = encoder.encode("}\n");
 
-/** The in-process call dispatcher, and a log for unexpected failures. */
+/** The dependencies of the JSON gateway: the in-process call dispatcher, and a logger for unexpected failures. */
 export interface GatewayParts {
   readonly calls: LocalCalls;
   readonly log: Logger;
@@ -58,7 +58,7 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
 
     const { webSocket } = request;
     const respond = (input: CallInput): Promise<HttpResponse> => {
-      // A client that half-closes still gets the result of a call that ends by itself.
+      // If a client half-closes its connection, cancel only blocking calls and watches. Any other call still returns its result.
       const { isBlocking, kind } = methodRulesOf(method.path);
       const signal = isBlocking || kind === "watch" ? request.signal : (request.connectionSignal ?? request.signal);
       const { path, query } = request;
@@ -115,7 +115,7 @@ async function answer(method: Method, { calls, dialect, query, input, caller }: 
   return { status: 200, headers: jsonHeaders, body: lines(first, responses, { method, form, dialect }) };
 }
 
-/** Sends the requests of a WebSocket's later messages with backpressure, and then half-closes the call. */
+/** Forwards the requests in all WebSocket messages after the first to the call, with backpressure, and then half-closes the call. */
 async function sendLater(
   stream: LocalStream<unknown, unknown>,
   { laterBodies, parse }: { laterBodies: AsyncIterable<Uint8Array>; parse(body: Uint8Array): unknown[] },

@@ -1,7 +1,8 @@
 /**
- * Reads messages from JSON as the gateway of etcd 3.4 did, which is stricter with base64 and more lenient elsewhere than later ones.
- * Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and not the field. Fields are checked
- * in message order, with those of a oneof last, so that a request with several errors gets the same error as in etcd 3.4.
+ * Reads messages from JSON as the gateway of etcd 3.4 did. Compared with later releases, it is stricter about base64 and more
+ * lenient about everything else. Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and
+ * not the field. Fields are checked in message order, with those of a oneof last, so that a request with several errors gets the
+ * same error as in etcd 3.4.
  */
 import { etcdError, type FieldInfo, type MessageType } from "@etcd-ts/proto";
 import { fieldInteger, fromBase64, JsonFieldError, jsonNameOf } from "./json-reader.ts";
@@ -59,7 +60,7 @@ function readValue(field: FieldInfo, value: RawValue, depth: number): unknown {
     case "uint64":
     case "int32":
     case "uint32": {
-      // The content of a string is parsed as JSON again.
+      // If the number is quoted, the content of the string is parsed as JSON again.
       const number = value.kind === "string" ? loneRawValue(value.text.slice(1, -1)) : value;
       const bits = field.type.endsWith("64") ? 64 : 32;
       return fieldInteger(field, readNumber(number, { goType: field.type, bits }));
@@ -91,8 +92,8 @@ function readBytes(value: RawValue): Uint8Array {
 }
 
 /**
- * Returns the position at which Go rejects a text as padded base64: an invalid character, or the start of an incomplete
- * group of four. Line breaks are allowed anywhere.
+ * Returns the offset at which Go's decoder of padded base64 rejects a text, or undefined if the text is valid. The offset is that
+ * of an invalid character, or of the start of an incomplete group of four. Line breaks are allowed anywhere.
  */
 function badByteOf(text: string): number | undefined {
   const lineEnds = /[\r\n]*/y;

@@ -123,7 +123,10 @@ function readInteger(value: unknown, { min, max }: { min: bigint; max: bigint },
   return whole;
 }
 
-/** Returns an integer, given as a number or as a string in any JSON number syntax; undefined for anything else. */
+/**
+ * Converts a JSON value to an integer. Accepts a number, or a string in any JSON number syntax, and returns undefined for anything
+ * else.
+ */
 function wholeOf(value: unknown): bigint | undefined {
   if (typeof value === "bigint") return value;
   if (typeof value !== "string") return Number.isInteger(value) ? BigInt(value as number) : undefined;
@@ -140,7 +143,8 @@ function readBytes(value: unknown, place: Place): Uint8Array {
 
   const standard = /[-_]/.test(text) ? text.replaceAll("-", "+").replaceAll("_", "/") : text;
   try {
-    // `atob` ignores all whitespace. Go's library detects padding from the text's length, which includes line breaks.
+    // Reject what Go rejects but `atob` accepts. `atob` ignores all whitespace, whereas Go allows only line breaks, and detects
+    // padding from the text's length including those line breaks.
     if (/[^A-Za-z0-9+/=\r\n]/.test(standard)) throw new TypeError("not base64");
     if (text.length % 4 !== 0 && text.includes("=")) throw new TypeError("not in groups of four");
     return fromBase64(standard);

@@ -11,12 +11,12 @@ import { type BytesForm, isLeftOut, JsonBytes } from "./json-writer.ts";
 const wholeBytesMax = 64 * 1024;
 const lengthDelimited = 2;
 
-/** A message whose JSON object is open. */
+/** The state of one protobuf message whose JSON object has been opened but not yet closed. */
 interface Frame {
   readonly type: MessageType<unknown>;
   /** The position in the input at which the message ends. */
   readonly endAt: number;
-  /** The field written last, whose array is still open if it is repeated. */
+  /** The field that was written last. If it is a repeated field, its JSON array is still open. */
   last: FieldInfo | undefined;
 }
 
@@ -34,7 +34,7 @@ export class JsonTranscoder {
     this.#frames = [{ type, endAt: sizeBytes, last: undefined }];
   }
 
-  /** Takes the next bytes, which the caller may reuse, and returns the JSON that they complete. */
+  /** Consumes the next bytes of the message, and returns the JSON that can be produced so far. The caller may reuse `bytes` afterwards. */
   push(bytes: Uint8Array): Uint8Array {
     const input = this.#held.length === 0 ? bytes : joined([this.#held, bytes]);
     let at = 0;
@@ -54,7 +54,10 @@ export class JsonTranscoder {
     return this.#out.take();
   }
 
-  /** Writes the field at `start`, or opens it if it is a large message. Returns the next position; undefined if bytes are missing. */
+  /**
+   * Writes the JSON of the field at offset `start`. For a large nested message, only opens its object. Returns the next offset, or
+   * undefined if more input is needed.
+   */
   #readField(frame: Frame, input: Uint8Array, start: number): number | undefined {
     const tag = varintAt(input, start);
     const number = tag && varintAt(input, tag.end);

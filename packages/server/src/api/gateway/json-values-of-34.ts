@@ -96,7 +96,10 @@ class Scanner {
     }
   }
 
-  /** Reads a literal, or only the opening bracket of an object or array, and the whitespace after it. */
+  /**
+   * Reads the start of a value: a whole literal, or only the opening bracket of an object or array and the whitespace after that
+   * bracket.
+   */
   #begun(depth: number): RawValue {
     this.#skip(space);
     const start = this.#at;

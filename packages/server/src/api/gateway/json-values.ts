@@ -1,6 +1,7 @@
 /**
- * Splits a body into JSON values and parses them without losing digits. IDs exceed the precision of `number`, and
- * clients write them as numbers. So integers of 16 to 20 digits are wrapped in marked strings, and become `bigint`s.
+ * Splits a body into JSON values and parses them without losing digits. IDs exceed the precision of `number`, but clients write
+ * them as JSON numbers. Integers of 16 to 20 digits are therefore wrapped in strings with a marker prefix before parsing, and
+ * converted to `bigint` afterwards.
  */
 
 /** Thrown for a body that is not valid JSON. */
@@ -8,7 +9,7 @@ export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
 
-/** The start of a string that wraps a long integer: an escaped NUL character. */
+/** Prefix of the JSON string in which a long integer is wrapped before parsing: a quote and an escaped NUL character. */
 const markBegin = '"\\u0000';
 const longInteger = /(?<![\d.eE+-])-?\d{16,20}(?![\d.eE])/g;
 
@@ -23,7 +24,10 @@ export function* jsonValues(text: string, countMax: number): Generator<unknown, 
   }
 }
 
-/** Returns the text and end offset of the next JSON value, with long integers marked; undefined when only whitespace is left. */
+/**
+ * Returns the text and end offset of the next JSON value, or undefined if only whitespace is left. In the text, long integers are
+ * wrapped in strings that start with `markBegin`.
+ */
 function nextValue(text: string, from: number): { text: string; end: number } | undefined {
   const start = from + (/^[ \t\r\n]*/.exec(text.slice(from))?.[0].length ?? 0);
   if (start === text.length) return undefined;
@@ -72,7 +76,10 @@ function parse(text: string): unknown {
   }
 }
 
-/** Restores a marked value: a string that started with the marker, or else a long integer. */
+/**
+ * Decodes the text that follows the NUL marker. A second NUL means that the original value was a string; otherwise it was a long
+ * integer.
+ */
 function unmarked(text: string): string | bigint {
   return text.startsWith("\0") ? text : BigInt(text);
 }

@@ -41,7 +41,7 @@ test("every API message round-trips through JSON, with bytes in either encoding"
   }
 });
 
-test("a 19-digit JSON number keeps its precision, and a string of a NUL character and 19 digits is not mistaken for one", () => {
+test("a 19-digit JSON number keeps its precision, and a string of a NUL character and 19 digits is not mistaken for a number", () => {
   const { key, lease } = read(PutRequest, '{"key":"\\u00001234567890123456789","lease":1234567890123456789}', "utf8");
   assert.deepEqual([key, lease], [bytes(`\0${"1234567890123456789"}`), 1234567890123456789n]);
 });
@@ -94,7 +94,7 @@ for (const [name, text, message] of accepted) {
   test(`a request may have ${name}`, () => assert.deepEqual(read(PutRequest, text), message));
 }
 
-test("enumerations are read by name and by number", () => {
+test("the JSON reader accepts an enum value by name or by number", () => {
   assert.equal(read(RangeRequest, '{"sort_order":"DESCEND"}').sortOrder, SortOrder.DESCEND);
   assert.equal(read(RangeRequest, '{"sort_order":2}').sortOrder, SortOrder.DESCEND);
 });

@@ -12,7 +12,7 @@ import { type BytesForm, jsonPieces } from "./json-writer.ts";
 
 const queuedBytesMax = 64 * 1024;
 
-/** The call to make, and the form of bytes in its response. */
+/** The parameters of `unaryBody`: the call to make, and the JSON encoding of the bytes fields in its response. */
 export interface UnaryJsonCall {
   readonly calls: LocalCalls;
   readonly caller: Caller;
@@ -20,7 +20,10 @@ export interface UnaryJsonCall {
   readonly form: BytesForm;
 }
 
-/** Resolves with the JSON body once the response starts, or rejects with the call's error. After the start, the body throws it. */
+/**
+ * Makes a unary call, and resolves to its JSON body once the response starts. If the call fails before that, the promise rejects;
+ * if it fails later, iterating over the body throws.
+ */
 export function unaryBody(
   method: MethodInfo<unknown, unknown>,
   { calls, caller, request, form }: UnaryJsonCall,
@@ -45,7 +48,10 @@ export function unaryBody(
   });
 }
 
-/** Returns a body of one buffer, which is sent with its length, if there is only one piece; otherwise a stream of the pieces. */
+/**
+ * Returns a response body for the pieces. A single piece is returned as one buffer, which is sent with its length; several are
+ * returned as a stream.
+ */
 function wholeOrPieces(pieces: Generator<Uint8Array, void, undefined>): HttpResponse["body"] {
   const first = pieces.next();
   const second = pieces.next();

@@ -18,7 +18,10 @@ export const webSocketPaths: RegExp = /^\/v3(beta)?\//;
 export interface CallInput {
   readonly headers: HttpRequest["headers"];
   readonly body: Uint8Array;
-  /** The later messages of a WebSocket. Read them or call `return`, or a disconnect goes unnoticed. */
+  /**
+   * The WebSocket messages that follow the first one. The caller must read them or call `return`; otherwise a disconnect goes
+   * unnoticed.
+   */
   readonly laterBodies?: AsyncGenerator<Uint8Array, void>;
 }
 
@@ -28,7 +31,7 @@ interface WebSocketCall {
   respond(input: CallInput): Promise<HttpResponse>;
 }
 
-/** Returns the response that accepts a handshake and then streams the call. */
+/** Returns the response that accepts a WebSocket handshake and then streams the call's responses. */
 export function acceptWebSocket(request: HttpRequest, call: WebSocketCall): HttpResponse {
   // A browser fails the connection unless one of its subprotocols is selected.
   const hasBearer = bearerProtocol.test(request.headers["sec-websocket-protocol"] ?? "");
@@ -64,12 +67,16 @@ async function* withFinalNewline(pieces: AsyncIterable<Uint8Array>): AsyncGenera
   if (isLineOpen) yield newline;
 }
 
-/** Returns the token of a handshake. A browser cannot set `Authorization`, so etcd also reads the subprotocols and a cookie. */
+/**
+ * Returns the auth token of a WebSocket handshake. A browser cannot set `Authorization`, so etcd also reads the subprotocols and a
+ * cookie.
+ */
 function tokenOf(request: HttpRequest): string | undefined {
   const { authorization, cookie = "", "sec-websocket-protocol": protocols = "" } = request.headers;
   if (bearerProtocol.test(protocols)) return protocols.replace(bearerProtocol, "") || undefined;
 
-  // A browser adds cookies automatically, so with `--cors '*'` any website could use the visitor's login.
+  // Ignore the cookie of a cross-site request. A browser adds cookies automatically, so with `--cors '*'` any website could otherwise
+  // use the visitor's login.
   if (authorization !== undefined || isForeign(request)) return authorization;
   return /(?:^|;\s*)token="?([^";]+)/.exec(cookie)?.[1];
 }

@@ -7,22 +7,28 @@ import type { HttpHandler, HttpRequest, HttpResponse, HttpTls } from "../../port
 import { isForeign } from "./foreign-sites.ts";
 import { plainError } from "./responses.ts";
 
-/** The flag `--host-whitelist`, and the logger for refusals. */
+/** Options of the host whitelist check: the value of `--host-whitelist`, and a callback for rejected hosts. */
 export interface HostWhitelistOptions {
   /** The allowed values of the Host header, without a port. An empty list, or one that contains `*`, allows every host. */
   readonly hostWhitelist: readonly string[];
   readonly onRefusedHost?: (host: string) => void;
 }
 
-/** The flags `--host-whitelist` and `--cors`, and what the gateway must refuse. */
+/** Options of the access checks: the values of `--host-whitelist` and `--cors`, and which client certificates the gateway must reject. */
 export interface AccessControlOptions extends HostWhitelistOptions {
   /** The allowed origins. `*` allows all, and an empty list allows only pages from this machine. */
   readonly cors: readonly string[];
-  /** Returns whether the gateway must reject this certificate, which has a common name that its client may expect to log it in. */
+  /**
+   * Returns whether the gateway must reject a client certificate because it has a common name. The client may expect to be
+   * authenticated by that name, which the gateway does not do.
+   */
   readonly refusesCommonNames: (tls: HttpTls) => boolean;
 }
 
-/** Wraps a handler in the host whitelist only, for releases that had no other checks but are equally open to DNS rebinding. */
+/**
+ * Wraps a handler in the host whitelist check only. This is for the dialects of releases that had no other checks, but are just as
+ * vulnerable to DNS rebinding.
+ */
 export function withHostWhitelist(handler: HttpHandler, options: HostWhitelistOptions): HttpHandler {
   if (allowAll(options.hostWhitelist)) return handler;
   const hosts = new Set(options.hostWhitelist);
@@ -95,7 +101,10 @@ function corsHeaders(origin: string): Headers {
   };
 }
 
-/** Returns the response with the CORS headers in `commonHeaders`. Merging them into `headers` would double the cost of its head. */
+/**
+ * Returns the response with the CORS headers in `commonHeaders`. Merging them into `headers` would double the cost of writing the
+ * response head.
+ */
 function addHeaders(response: HttpResponse, commonHeaders: Headers | undefined): HttpResponse {
   const { status, headers, body, isAscii = false } = response;
   return { status, headers, commonHeaders, body, isAscii };

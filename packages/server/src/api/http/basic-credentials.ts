@@ -1,4 +1,4 @@
-/** HTTP basic authentication (RFC 7617), read as Go reads it. */
+/** Parses HTTP basic authentication headers (RFC 7617) in the same way as Go. */
 
 /** A user name and a password. */
 export interface BasicCredentials {

@@ -4,17 +4,21 @@ import type { HttpRequest } from "../../ports/index.ts";
 /** The names in a verified certificate that can identify a user. */
 export interface CertifiedNames {
   readonly commonName: string;
-  /** Its subject alternative names (SANs) of type URI. */
+  /** The certificate's subject alternative names (SANs) of type URI. */
   readonly uris?: readonly string[] | undefined;
 }
 
 const spiffeScheme = /^spiffe:/i;
-/** A workload's SPIFFE ID. It has one spelling: no port, user, query, percent-encoding, or empty or relative path segment. */
+/**
+ * Matches a workload's SPIFFE ID in its only valid spelling: without a port, user, query, percent-encoding, or an empty or
+ * relative path segment.
+ */
 const spiffeId = /^spiffe:\/\/[a-z0-9._-]+(?:\/(?!\.\.?(?:\/|$))[A-Za-z0-9._-]+)+$/;
 
 /**
- * Returns a certificate's name, or an empty string if it identifies nobody. That is its common name (CN) or, with `usesSpiffe`, its
- * SPIFFE ID. Neither can stand in for the other, because a workload, or any other client of the CA, may be able to choose a CN that looks
+ * Returns the name by which a certificate identifies its holder, or an empty string if it identifies nobody. The name is the
+ * common name (CN) or, with `usesSpiffe`, the SPIFFE ID. The CN is not a fallback for an invalid SPIFFE ID, and a CN that looks
+ * like a SPIFFE ID is rejected. This is because a workload, or any other client of the CA, may be able to choose a CN that looks
  * like another user's name or like a SPIFFE ID.
  */
 export function certificateName({ commonName, uris = [] }: CertifiedNames, usesSpiffe = false): string {

@@ -1,10 +1,10 @@
 /**
- * CORS headers as releases before 3.0 send them. They are sent only if origins are configured, and each release sends more of them
- * than the one before. From 0.3 on, OPTIONS is served for every path, for any origin.
+ * Adds CORS headers as releases before 3.0 did. The headers are sent only if origins are configured, and each release sends more
+ * headers than its predecessor. From 0.3 on, OPTIONS is served for every path and any origin.
  */
 import type { HttpHandler } from "../../ports/index.ts";
 
-/** The cross-origin headers of one release. */
+/** The CORS headers that one etcd release sends. */
 export interface CorsForm {
   /** The headers that are sent in addition to `Access-Control-Allow-Origin`. */
   readonly others: Readonly<Record<string, string>>;
@@ -17,7 +17,7 @@ export interface CorsForm {
 const methods = { "Access-Control-Allow-Methods": "POST, GET, OPTIONS, PUT, DELETE" };
 const headers = (names: string): Record<string, string> => ({ "Access-Control-Allow-Headers": names });
 
-/** The headers of each release before 3.0. */
+/** The CORS headers and behaviour of each release before 3.0. */
 export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>> = {
   "0.2": { others: {}, servesOptions: false, skipsNotFound: true },
   "0.3": { others: methods, servesOptions: true, skipsNotFound: false },
@@ -29,7 +29,7 @@ export const corsForms: Readonly<Record<"0.2" | "0.3" | "0.4" | "2.3", CorsForm>
   },
 };
 
-/** Wraps a handler to add these CORS headers to its responses. `origins` may contain `*`; if it is empty, nothing is added. */
+/** Wraps a handler to add the CORS headers of `form` to its responses. `origins` may contain `*`; if it is empty, nothing is added. */
 export function withCors(
   handler: HttpHandler,
   { origins, form }: { origins: readonly string[]; form: CorsForm },

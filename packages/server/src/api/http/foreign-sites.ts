@@ -10,11 +10,11 @@
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
 import { plainError } from "./responses.ts";
 
-/** The flag `--cors`, and the names by which the cluster is known. */
+/** Options of the cross-site request check: the value of `--cors`, and the host names by which the cluster is known. */
 export interface ForeignSitesOptions {
   /** Origins that have full access; `*` allows all. */
   readonly cors: readonly string[];
-  /** Whether any host name is accepted here, because `--host-whitelist` is set and checks names itself. */
+  /** Whether the DNS rebinding check accepts any host name, because `--host-whitelist` is set and does its own check. */
   readonly takesAllHosts: boolean;
   /** Returns whether `host` is a name by which clients reach a member of this cluster. */
   isKnownHost(host: string): boolean;
@@ -22,7 +22,7 @@ export interface ForeignSitesOptions {
   onRefused(site: string): void;
 }
 
-/** Wraps a handler in the origin check and the host check. */
+/** Wraps a handler so that it rejects browser requests with a foreign `Origin` (CSRF) or a foreign `Host` (DNS rebinding). */
 export function withoutForeignSites(handler: HttpHandler, options: ForeignSitesOptions): HttpHandler {
   const { cors, takesAllHosts, onRefused } = options;
   const isOpen = cors.includes("*");
@@ -59,7 +59,10 @@ function needsListedOrigin(request: HttpRequest, cors: readonly string[]): boole
   return !URL.canParse(origin) || new URL(origin).host !== host;
 }
 
-/** Returns whether a page of another site sent this request. Pages of this machine, or from another port of the same host, are not foreign. */
+/**
+ * Returns whether a web page of another site sent this request. Pages served from localhost, or from another port of the same
+ * host, do not count as another site.
+ */
 export function isForeign({ headers }: HttpRequest): boolean {
   const { origin } = headers;
   if (origin === undefined || headers["sec-fetch-site"] === "same-origin") return false;

@@ -62,7 +62,7 @@ const mediaTypes = [
 ] as const;
 
 for (const [declared, type, error] of mediaTypes)
-  test(`parseMediaType(${JSON.stringify(declared)}) gives what Go's parser gives`, () =>
+  test(`parseMediaType(${JSON.stringify(declared)}) returns the same type and error as Go's parser`, () =>
     assert.deepEqual(parseMediaType(declared), { type, error }));
 
 const cleaned = [
@@ -76,7 +76,7 @@ const cleaned = [
 ] as const;
 
 for (const [path, expected] of cleaned)
-  test(`cleanUrlPath(${path}) is ${expected}`, () => assert.equal(cleanUrlPath(path), expected));
+  test(`cleanUrlPath(${path}) returns ${expected}`, () => assert.equal(cleanUrlPath(path), expected));
 
 test("decodePath() inverts escapePath(), and returns undefined for an invalid escape", () => {
   fc.assert(fc.property(fc.string({ unit: "grapheme" }), (text) => assert.equal(decodePath(escapePath(text)), text)));

@@ -1,4 +1,7 @@
-/** Paths of URLs as Go's HTTP server reads them: decoded once, cleaned, and redirected when they were not clean. */
+/**
+ * Handles URL paths as Go's HTTP server does: a path is decoded once and normalized, and a request for a path that was not
+ * normalized is redirected.
+ */
 import type { HttpHandler, HttpResponse } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();

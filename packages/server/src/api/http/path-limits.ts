@@ -8,7 +8,7 @@ const pathNamesMax = 1000;
 /** Maximum length of a path in characters. */
 const pathCharsMax = 16_384;
 
-/** Returns the error for a path that is too large; undefined if it is acceptable. */
+/** Returns an error message if a path is too long or has too many segments, and otherwise undefined. */
 export function pathProblem(path: string): string | undefined {
   if (path.length > pathCharsMax) return "path is too long";
   // Check the length first to avoid the split: a short path cannot have too many segments.

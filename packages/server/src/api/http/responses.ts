@@ -1,4 +1,7 @@
-/** Responses in the forms that Go's HTTP library and the APIs before v3 give: plain errors, JSON, and the numbered errors. */
+/**
+ * Builds HTTP responses in the formats of Go's HTTP library and of the APIs before v3: plain-text errors, JSON, and errors with an
+ * `errorCode`.
+ */
 import { v2Errors } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { HttpResponse } from "../../ports/index.ts";

@@ -15,12 +15,12 @@
  */
 export type AccessRule = "public" | "v3" | "v2" | "cluster" | "root";
 
-/** The rules of a path and of everything below it. */
+/** The access rules for a path and everything below it. */
 export interface RouteRule {
   readonly path: string;
-  /** The rule for GET and HEAD. */
+  /** The access rule for GET and HEAD requests. */
   readonly read: AccessRule;
-  /** The rule for all other methods. */
+  /** The access rule for all methods other than GET and HEAD. */
   readonly write: AccessRule;
   /**
    * The effect of a request, if its HTTP method does not imply it. `reads`: nothing changes. `replicated`: every method may propose a
@@ -68,10 +68,10 @@ export const peerRouteRules: readonly RouteRule[] = [
   ...rows(["/join"], { read: "root", write: "root", effect: "replicated" }),
 ];
 
-/** The rule of paths that have no row. */
+/** The rule for paths that match no other `RouteRule`. */
 export const defaultRouteRule: RouteRule = { path: "/", read: "root", write: "root", effect: "local" };
 
-/** Returns the rule of a path, which must be decoded and clean. */
+/** Returns the first rule that matches `path`, or the default rule. `path` must be decoded and normalized. */
 export function routeRuleOf(rules: readonly RouteRule[], path: string): RouteRule {
   for (const rule of rules) {
     const { length } = rule.path;

@@ -1,11 +1,11 @@
-/** Streams a watch as a response body, until its first event, its end, or the client's disconnect. */
+/** Streams a watch as a response body, until the first event, the end of the watch, or the client's disconnect. */
 import type { ClientSignal } from "../../ports/index.ts";
 import type { V2Event, V2Watcher } from "../../state/v2/index.ts";
 
 /** The format of a streamed body of events, and when it ends. */
 export interface EventStreamOptions {
   readonly encode: (event: V2Event) => Uint8Array;
-  /** Whether to continue after the first event. */
+  /** Whether the watch keeps sending events after the first one. */
   readonly stream: boolean;
   /** Aborted when the client has gone; the watcher is closed then. */
   readonly signal: ClientSignal;
@@ -28,7 +28,10 @@ export function eventStream(watcher: V2Watcher, options: EventStreamOptions): As
   return new EventStream(watcher, options);
 }
 
-/** Iterates over a watcher's events. It is not a generator, because that would cost each of thousands of long polls more promises. */
+/**
+ * Iterates over a watcher's events. It is a class rather than a generator, because a generator would allocate more promises for
+ * each of thousands of long polls.
+ */
 class EventStream implements AsyncIterableIterator<Uint8Array> {
   readonly #watcher: V2Watcher;
   readonly #options: EventStreamOptions;

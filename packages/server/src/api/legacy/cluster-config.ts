@@ -12,14 +12,14 @@ export interface ClusterConfig {
   readonly activeSize: number;
   /** How long a machine may be unreachable before it is removed. */
   readonly removeDelay: number;
-  /** How often a standby machine polls the cluster. */
+  /** Interval in seconds at which a standby machine polls the cluster. */
   readonly syncInterval: number;
 }
 
 const defaults: ClusterConfig = { activeSize: 9, removeDelay: 1800, syncInterval: 5 };
 const least: ClusterConfig = { activeSize: 3, removeDelay: 2, syncInterval: 1 };
 
-/** Returns the present configuration, with defaults for what is not set. */
+/** Returns the current cluster configuration, with defaults for unset fields. */
 export function readClusterConfig(member: V2Member): ClusterConfig {
   const fields = parseFields(new TextEncoder().encode(member.peek(clusterConfigPath)?.value ?? ""));
   return changedConfig(defaults, fields ?? {});

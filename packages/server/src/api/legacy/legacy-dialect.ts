@@ -1,18 +1,24 @@
-/** The releases before 2.0, and how they differ apart from the tree rules, with one line per trait. */
+/**
+ * Lists the releases before 2.0 and how their HTTP APIs differ, with one line per difference. Differences in the rules of the v2
+ * tree are not covered here.
+ */
 import type { HttpRequest } from "../../ports/index.ts";
 import type { WatchRules } from "../../state/v2/index.ts";
 import type { V2AuthGuard, V2Member } from "../v2/index.ts";
 
-/** One of the releases before 2.0 that are served. */
+/** An etcd release before 2.0 whose API can be emulated. */
 export type LegacyDialect = "0.2" | "0.3" | "0.4";
 
-/** The traits in which these releases differ. */
+/** The behaviours in which the etcd 0.x releases differ from each other. */
 export interface LegacyTraits {
   /** The text of the page `/version`. */
   readonly version: string;
   /** Whether HEAD is supported. It is served like GET, but without a body and mostly without headers. */
   readonly servesHead: boolean;
-  /** The content type of events; `errorType` is that of errors. Early releases did not set it, so Go detected it. */
+  /**
+   * The content type of event responses; `errorType` is that of error responses. Early releases did not set it, so Go detected it
+   * from the body.
+   */
   readonly eventType: string | undefined;
   readonly errorType: string;
   /** Whether errors have the messages and HTTP statuses that etcd used before the final 0.2 release. */
@@ -83,17 +89,20 @@ const fourth: LegacyTraits = {
   marksUpdatedDirectories: true,
 };
 
-/** The traits of every release. */
+/** Map from each 0.x release to its `LegacyTraits`. */
 export const legacyTraits: Readonly<Record<LegacyDialect, LegacyTraits>> = {
   "0.2": first,
   "0.3": third,
   "0.4": fourth,
 };
 
-/** The member, its guard, and the release to emulate. */
+/** The context of the 0.x handlers: the member, its auth guard, and the release to emulate. */
 export interface LegacyParts {
   readonly member: V2Member;
-  /** Checks v2's users and roles. Releases before 2.0 had no users, but v2's access rules apply on every listener. */
+  /**
+   * Authorizes requests against the v2 users and roles. Releases before 2.0 had no users, but v2's access rules apply on every
+   * listener.
+   */
   readonly guard: V2AuthGuard;
   readonly dialect: LegacyDialect;
   readonly traits: LegacyTraits;

@@ -31,7 +31,8 @@ function asShown(event: V2Event, traits: LegacyTraits): V2Event {
   return {
     ...event,
     node: hidesDirectory ? { ...node, dir: false } : node,
-    // These releases showed the previous node with the new expiration, which they read when writing the response.
+    // The 0.x releases showed the previous node with the new expiration, because they read the expiration only when writing the
+    // response.
     prevNode:
       isRewrite && prevNode !== undefined && prevNode.expiration !== 0n ? { ...prevNode, expiration } : prevNode,
   };

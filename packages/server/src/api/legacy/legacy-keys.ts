@@ -1,4 +1,4 @@
-/** `/v2/keys` as releases before 2.0 serve it: few parameters are checked, and those only where they are used. */
+/** Serves `/v2/keys` as releases before 2.0 did. They validated few parameters, and only when the request used them. */
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../state/v2/index.ts";
@@ -66,7 +66,7 @@ async function read(call: KeysCall): Promise<HttpResponse> {
   }
 
   if (values.get("wait") === "true") return watchKeys(call);
-  // These releases stored U+FFFD for invalid UTF-8, but a read looked up the original bytes.
+  // The 0.x releases stored U+FFFD in place of invalid UTF-8, but a read looked up the original bytes, and so never found the key.
   if (isLossyPath(request.path)) return treeError({ code: 100, cause: path, index: member.index() }, call);
 
   const { event, failure } = member.read({ path, recursive, sorted, nowMs: member.nowMs() });
@@ -141,7 +141,10 @@ function conditionOf(
   return { prevIndex: Number(index > safe ? safe : index), prevValue: values.get("prevValue") ?? "" };
 }
 
-/** Returns the expiry time in nanoseconds: 0 for none, and undefined if the parameter is not a number. */
+/**
+ * Returns the expiry time in nanoseconds for the `ttl` parameter. Returns 0 if there is no TTL, and undefined if `ttl` is not a
+ * valid number.
+ */
 export function expirationOf({ values, member }: Pick<KeysCall, "values" | "member">): bigint | undefined {
   const text = values.get("ttl") ?? "";
   if (text === "") return 0n;
@@ -183,7 +186,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   return writeError(asSent(problem, call), call);
 }
 
-/** Returns the failure, with the client's original `prevIndex` restored in it if that was too large for the log to store exactly. */
+/** Returns the failure with the client's original `prevIndex` restored, if that index was too large for the log to store exactly. */
 function asSent(failure: V2Failure, { values }: KeysCall): V2Failure {
   const text = values.get("prevIndex");
   if (failure.mismatch === undefined || text === undefined || failure.mismatch.wantedIndex < Number.MAX_SAFE_INTEGER)

@@ -1,4 +1,4 @@
-/** The pages in which releases before 2.0 describe the cluster and the member: version, leader, machines, statistics. */
+/** The endpoints with which releases before 2.0 describe the cluster and the member: version, leader, machines and statistics. */
 
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import { quote } from "../../lib/go-json.ts";
@@ -19,7 +19,7 @@ export function showMachines(parts: LegacyParts): HttpResponse {
   return textResponse(machineUrls(parts).join(", "));
 }
 
-/** Returns the client URLs of all members, the leader's first. */
+/** Returns the first client URL of each member, starting with the leader's. */
 export function machineUrls(parts: LegacyParts): string[] {
   const leader = leaderOf(parts);
   const others = parts.member
@@ -37,7 +37,7 @@ export function showStoreStats(parts: LegacyParts): HttpResponse {
   return statsResponse(JSON.stringify({ ...counts, ...added, expireCount, watchers }), parts);
 }
 
-/** Responds with this member's statistics. As in those old releases, `state` is empty in a cluster of one member. */
+/** Responds with this member's statistics. As in the 0.x releases, `state` is empty in a cluster of one member. */
 export function showSelfStats(parts: LegacyParts): HttpResponse {
   const { member, traits } = parts;
   const stats = member.selfStats();
@@ -58,7 +58,7 @@ export function showSelfStats(parts: LegacyParts): HttpResponse {
   return statsResponse(JSON.stringify(body), parts);
 }
 
-/** Returns the leader's statistics of its followers, by name; 403 on other members. */
+/** Responds with the leader's statistics for each follower, keyed by name. Responds with 403 if this member is not the leader. */
 export function showLeaderStats(parts: LegacyParts): HttpResponse {
   const followers = parts.member.followerStats();
   if (followers === undefined) return { ...textResponse("not current leader"), status: 403 };
@@ -67,7 +67,7 @@ export function showLeaderStats(parts: LegacyParts): HttpResponse {
   return statsResponse(`{"leader":${quote(ownName(parts))},"followers":{${body.join(",")}}}`, parts);
 }
 
-/** Returns the member that leads; undefined during an election. */
+/** Returns the current leader, or undefined during an election. */
 export function leaderOf({ member }: LegacyParts): ClusterMember | undefined {
   const leaderId = member.leaderId();
   return member.members().find(({ id }) => id === leaderId);

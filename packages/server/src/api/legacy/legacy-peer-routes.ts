@@ -1,6 +1,6 @@
 /**
- * The pages that releases before 2.0 serve on their peer port in addition to Raft traffic: names, versions, and in 0.4 the
- * administration of configuration and machines.
+ * The endpoints that releases before 2.0 serve on their peer port in addition to Raft traffic: names, versions and, in 0.4, the
+ * admin API for the cluster configuration and machines.
  */
 
 import { quote } from "../../lib/go-json.ts";
@@ -21,12 +21,12 @@ import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-r
 import type { LegacyOptions } from "./legacy-routes.ts";
 import { dismiss, machineName, takeIn } from "./machine-changes.ts";
 
-/** The store version that these releases exchanged. They refused peers with any other. */
+/** The store version that etcd 0.x peers exchanged. They refused a peer that had any other version. */
 const storeVersion = "2";
 
-/** The member, its auth guard, and the release to emulate. */
+/** Options of the 0.x peer routes: the member, its auth guard, and the release to emulate. */
 export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
-  /** The number of active machines, used if the cluster does not store its own setting. */
+  /** Default maximum number of machines that take part in consensus. Applies if the cluster has no stored setting. */
   readonly activeSize: number;
 }
 
@@ -69,7 +69,7 @@ function showPeerPage(path: string, { member }: LegacyParts): HttpResponse | und
       return textResponse(storeVersion);
     case "/etcdURL":
       return textResponse(own?.clientUrls[0] ?? "");
-    // The log is no longer in a format that clients of those releases could read.
+    // The log is returned as empty, because its format is not one that clients of the 0.x releases could read.
     case "/log":
       return jsonResponse(200, "[]\n");
     default:
@@ -92,7 +92,7 @@ interface AdminCall extends LegacyParts {
   readonly path: string;
 }
 
-/** Serves the admin API. Changes need the v2 role `root`; the v2 guard lets reads through, as it does for the member lists. */
+/** Serves the admin API. Writes need the v2 role `root`. GET requests need no credentials, as with the v2 member lists. */
 function guardedAdmin(request: HttpRequest, call: AdminCall): HttpResponse | Promise<HttpResponse> | undefined {
   if (request.method === "GET" || !call.path.startsWith("/v2/admin/")) return serveAdmin(request, call);
   const serve = (): HttpResponse | Promise<HttpResponse> => serveAdmin(request, call) ?? pageNotFound();

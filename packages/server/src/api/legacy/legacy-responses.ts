@@ -1,4 +1,4 @@
-/** The shapes of responses before 2.0: events with their headers, numbered errors, redirects to the leader. */
+/** Builds the responses of releases before 2.0: events with their headers, errors with an `errorCode`, and redirects to the leader. */
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts";
@@ -25,7 +25,7 @@ export function parameterError(code: V2ErrorCode, cause: string, parts: LegacyPa
   return numberedError({ code, cause, index: parts.member.index() }, parts);
 }
 
-/** Returns the error response for a tree failure, worded as in this release. */
+/** Returns the error response for a failed operation on the v2 tree, worded as in the emulated release. */
 export function treeError(failure: V2Failure, parts: LegacyParts): HttpResponse {
   const { cause } = failure;
   const prefix = namespaces.keys;
@@ -58,7 +58,7 @@ type Answer = HttpResponse | Promise<HttpResponse>;
 /** Functions that serve calls, by HTTP method. */
 export type Handlers<Call> = ReadonlyMap<string, (call: Call) => Answer>;
 
-/** Returns the function that serves a request; HEAD is served like GET by the release that supports it. */
+/** Returns the handler for the request's HTTP method. HEAD uses the GET handler if the emulated release supports HEAD. */
 export function handlerFor<Call extends LegacyParts & { readonly request: HttpRequest }>(
   { request: { method }, traits }: Call,
   handlers: Handlers<Call>,
@@ -90,7 +90,7 @@ function numberedError(failure: V2Failure, { traits }: LegacyParts): HttpRespons
   return { status, headers, body: failureBody(failure, message) };
 }
 
-/** Returns the redirect to the leader; undefined when this member leads. */
+/** Returns a redirect to the leader, an error response if the leader's URL is unknown, or undefined if this member is the leader. */
 export function redirectToLeader(request: HttpRequest, parts: LegacyParts): HttpResponse | undefined {
   const { member } = parts;
   const leaderId = member.leaderId();

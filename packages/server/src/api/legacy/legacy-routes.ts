@@ -22,7 +22,7 @@ import { showLeader, showLeaderStats, showMachines, showSelfStats, showStoreStat
 import { accessError, bareRedirect, textResponse, whenAllowed } from "./legacy-responses.ts";
 import { serveV1Keys, serveV1Watch } from "./v1-keys.ts";
 
-/** The member, its auth guard, and the release to emulate for clients. */
+/** Options of the 0.x client routes: the member, its auth guard, and the release to emulate. */
 export interface LegacyOptions {
   readonly member: V2Member;
   readonly dialect: LegacyDialect;
@@ -35,10 +35,10 @@ export interface LegacyOptions {
   readonly protect?: (routes: HttpHandler) => HttpHandler;
 }
 
-/** Serves the decoded paths that it recognizes, and returns undefined for others. */
+/** Serves a request whose decoded path it recognizes, and returns undefined for any other request. */
 export type LegacyRoute = (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> | undefined;
 
-/** Returns the handler of a client port. */
+/** Returns the HTTP handler for the client port of an emulated 0.x release. */
 export function createLegacyHandler({
   member,
   dialect,
@@ -101,7 +101,8 @@ function createPages(parts: LegacyParts): LegacyRoute {
       return undefined;
     if (request.method !== "HEAD") return page();
 
-    // Go detects no content type for a body that it does not send.
+    // For HEAD, drop a content type that Go would have detected from the body, because Go detects none for a body that it does not
+    // send.
     const { status, headers } = page();
     const { "Content-Type": type, ...others } = headers;
     return { status, headers: type === "application/json" ? headers : others, body: "" };

@@ -1,4 +1,7 @@
-/** Watches before 2.0: 0.4 sends its headers at once, earlier releases with the first event. */
+/**
+ * Serves watches as the releases before 2.0 did. 0.4 sends the response headers immediately; earlier releases send them with the
+ * first event.
+ */
 import type { ClientSignal, HttpResponse } from "../../ports/index.ts";
 import type { V2Event, V2Watcher, WatchRules } from "../../state/v2/index.ts";
 import { atMostSafe, closeOnAbort, encodesOnce, eventStream, parseUnsigned } from "../http/index.ts";

@@ -26,17 +26,17 @@ const prefix = `${namespaces.keys}${lockKeys}`;
 /** The release whose in-order key numbering the module uses. */
 const dialect = "0.3";
 
-/** The parameters of a client that wants a lock. */
+/** The parameters of a request to acquire a lock. */
 export interface AcquireFields {
   readonly value: string;
   readonly ttl: string;
-  /** Seconds to wait; 0 does not wait, and empty waits indefinitely. */
+  /** Number of seconds to wait for the lock. "0" means not to wait, and an empty string means to wait indefinitely. */
   readonly timeout: string;
   /** Aborted when the client has gone. */
   readonly signal: ClientSignal;
 }
 
-/** The place of a client in the queue for a lock. */
+/** The key with which a client holds or waits for a lock. */
 interface Place {
   readonly path: string;
   readonly value: string;
@@ -47,7 +47,7 @@ interface Place {
 export class LockModule {
   readonly #member: V2Member;
   readonly #clock: Clock;
-  /** One controller per client that is waiting for a lock. */
+  /** One `AbortController` for each client that is waiting for a lock. `dismissWaiters` aborts them. */
   readonly #waiters = new Set<AbortController>();
 
   constructor({ member, clock }: { member: V2Member; clock: Clock }) {
@@ -55,7 +55,7 @@ export class LockModule {
     this.#clock = clock;
   }
 
-  /** Serves locks; `key` is what follows `/mod/v2/lock`, decoded. */
+  /** Handles a request to the lock module. `key` is the decoded path after `/mod/v2/lock`. */
   serve(request: HttpRequest, key: string): Promise<HttpResponse> | HttpResponse | undefined {
     const values = anyFormValues(request);
     const field = (name: string): string => values.get(name) ?? "";
@@ -93,7 +93,10 @@ export class LockModule {
     return field === "value" ? textResponse(holder.value ?? "") : moduleError(209, "Get");
   }
 
-  /** Acquires a lock, waiting for earlier contenders. A value that is already queued keeps its position. */
+  /**
+   * Acquires a lock, waiting for earlier contenders. If the queue already has a key with the request's value, the request reuses
+   * that key and its position.
+   */
   async acquire(key: string, fields: AcquireFields): Promise<HttpResponse> {
     const timeout = fields.timeout === "" ? undefined : parseInteger(fields.timeout);
     if (fields.timeout !== "" && timeout === undefined) return moduleError(205, "Acquire");
@@ -122,7 +125,7 @@ export class LockModule {
     return textResponse(String(indexOf({ key: path })));
   }
 
-  /** Extends the TTL of a client in the queue. */
+  /** Extends the TTL of the key with which a client holds or waits for a lock. */
   async renew(key: string, fields: { index: string; value: string; ttl: string }): Promise<HttpResponse> {
     const ttl = parseInteger(fields.ttl);
     if (ttl === undefined) return moduleError(202, "Renew");
@@ -149,7 +152,10 @@ export class LockModule {
     return failure === undefined ? textResponse("") : failureText(failure);
   }
 
-  /** Returns the path and value of the queue entry that `index` or else `value` identifies, or an error response. */
+  /**
+   * Returns the path and value of the queue entry with the given `index` or, if that is empty, the given `value`. Returns an error
+   * response if the lookup fails.
+   */
   #place(
     directory: string,
     { index, value, cause }: { index: string; value: string; cause: string },
@@ -175,7 +181,7 @@ export class LockModule {
     return failureText({ code: 100, cause: path, index: this.#member.index() });
   }
 
-  /** Returns the keys of all contenders, the holder first. */
+  /** Returns the keys of the lock's holder and waiters in queue order, with the holder first. */
   #places(directory: string): readonly NodeView[] | V2Failure {
     const { event, failure } = this.#read(directory);
     if (failure !== undefined) return failure;
@@ -264,7 +270,7 @@ export class LockModule {
     for (const close of closes) close();
   }
 
-  /** Renews a queue entry at half its TTL, so that it still exists when its turn comes. */
+  /** Renews a queue entry at intervals of half its TTL, so that it does not expire while its client waits for the lock. */
   #keepAlive(place: Place): KeepAlive {
     const broken = new AbortController();
     if (place.ttl <= 0n) return { broken: broken.signal, stop() {} };

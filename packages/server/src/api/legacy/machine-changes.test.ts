@@ -133,7 +133,7 @@ test("MachineMonitor removes machines down to the active size, but never the lea
   keeper.stop();
 });
 
-test("MachineMonitor removes a machine that was unreachable for the remove delay, and no other", async () => {
+test("MachineMonitor removes only a machine that has been unreachable for removeDelay seconds", async () => {
   const { removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5 });
   await start();
   await pass(10);
@@ -145,7 +145,7 @@ test("MachineMonitor removes a machine that was unreachable for the remove delay
   keeper.stop();
 });
 
-test("MachineMonitor restarts every removal delay after a leader change, and is idle on a follower", async () => {
+test("MachineMonitor removes no machine while its member is a follower, and restarts each removal delay after a leader change", async () => {
   const { member, removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5, activeSize: 3 });
   await start();
   gone.add(2n);
@@ -172,7 +172,7 @@ test("a standby redirects a request to the leader, and returns error 402 if it k
 });
 
 for (const dialect of ["0.2", "0.3", "0.4"] as const) {
-  test(`a machine of ${dialect} is removed by DELETE /remove/NAME, but not by a GET or for an unknown name`, async () => {
+  test(`a machine of ${dialect} is removed by DELETE /remove/NAME, but a GET or an unknown name removes nothing`, async () => {
     const { peer, member } = joining(dialect);
     assert.equal((await askHandler(peer, "GET /remove/m0")).status, 405);
     assert.equal((await askHandler(peer, "DELETE /remove/nobody")).status, 200);

@@ -1,4 +1,4 @@
-/** The requests by which machines joined and left through the peer port in releases before 2.0. */
+/** Handles the peer port requests with which machines joined and left a cluster in releases before 2.0. */
 import { EtcdError } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { machinesPath, recordMachine, recordMachineGone } from "../../state/v2/index.ts";
@@ -12,7 +12,7 @@ interface JoinRequest {
   readonly name: string;
   readonly peerUrl: string;
   readonly clientUrl: string;
-  /** The id of a member that served at this address and has lost its disk. */
+  /** The ID of the member that the joining machine replaces: one that served at the same address and has lost its disk. */
   readonly replaces: string | undefined;
 }
 
@@ -48,7 +48,10 @@ export async function takeIn(
   });
 }
 
-/** Removes a machine from the cluster and the machine list. Responds with the Raft index; undefined if it was already removed. */
+/**
+ * Removes a machine from the cluster and from the machine list. Resolves to a response with the Raft index, or to undefined if the
+ * machine was already removed.
+ */
 export function dismiss(member: V2Member, machine: ClusterMember): Promise<HttpResponse | undefined> {
   let isThere = true;
   const response = told(member, async () => {

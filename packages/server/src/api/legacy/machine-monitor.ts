@@ -1,6 +1,7 @@
 /**
- * The 0.4 leader's check of its machines, once a second. It removes an arbitrary follower while the cluster exceeds its active size,
- * and any machine that was unreachable for the remove delay. Removed machines become standbys if they still run.
+ * Emulates the check that a 0.4 leader runs on its machines once a second. It removes an arbitrary follower while the cluster
+ * exceeds `activeSize`, and any machine that has been unreachable for `removeDelay`. A removed machine that is still running
+ * becomes a standby.
  */
 import type { Clock, Logger, Random, Timer } from "../../ports/index.ts";
 import type { ClusterMember, V2Member } from "../v2/index.ts";

@@ -1,6 +1,6 @@
 /**
- * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. Served in those dialects, and by every
- * listener when modules are enabled.
+ * The routes of the dashboard, lock and leader modules of etcd 0.2 and 0.3, below `/mod`. They are served in those two dialects,
+ * and by every listener when modules are enabled.
  */
 import type { Clock, HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { escapeHtml, goRedirect, pageNotFound, pathProblem, plainError } from "../http/index.ts";
@@ -16,7 +16,10 @@ export interface ModulesOptions {
   readonly member: V2Member;
   readonly clock: Clock;
   readonly guard: V2AuthGuard;
-  /** The release whose modules to serve. 0.2 had only the dashboard, with two named pages and no redirect to it. */
+  /**
+   * The etcd release whose modules are served. 0.2 had only the dashboard module, with two named pages and no redirect to the
+   * dashboard.
+   */
   readonly generation: "0.2" | "0.3";
   /** Registers a callback that runs when authentication becomes required, so that anonymous lock waiters can be dismissed. */
   readonly onLoginRequired?: (run: () => void) => void;
@@ -80,7 +83,10 @@ function createDashboard(member: V2Member, generation: "0.2" | "0.3"): LegacyRou
   };
 }
 
-/** Serves elections, which are locks whose value is the leader's name; `key` is what follows `/mod/v2/leader`, decoded. */
+/**
+ * Returns the handler of the leader election module. An election is a lock whose value is the leader's name. The handler's `key`
+ * is the decoded path after `/mod/v2/leader`.
+ */
 function createLeaderModule(
   lock: LockModule,
 ): (request: HttpRequest, key: string) => Promise<HttpResponse> | HttpResponse | undefined {
@@ -103,7 +109,10 @@ function createLeaderModule(
   };
 }
 
-/** Returns the status and body of the lock module's response. As in Go etcd, the headers are replaced by a guessed content type. */
+/**
+ * Returns the status and body of the lock module's response. As in Go etcd, the headers are dropped, except for the content type
+ * that Go would detect from the body.
+ */
 async function passedOn(response: HttpResponse | Promise<HttpResponse>): Promise<HttpResponse> {
   const { status, body } = await response;
   return { status, headers: body === "" ? {} : { "Content-Type": guessedType }, body };

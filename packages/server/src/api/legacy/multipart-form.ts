@@ -10,7 +10,10 @@ const partsMax = 1000;
 const headCharsMax = 4096;
 const headLinesMax = 32;
 
-/** Returns the parameters of query, form body and multipart body; a multipart field never overrides the others. */
+/**
+ * Returns the parameters from the query, a form body and a multipart body. A multipart field never overrides a parameter from the
+ * other two.
+ */
 export function anyFormValues(request: HttpRequest): ReadonlyMap<string, string> {
   const { values } = parseForm(request);
   const declared = request.headers["content-type"] ?? "";

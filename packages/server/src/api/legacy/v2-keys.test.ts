@@ -32,7 +32,7 @@ test("a v2 watch sends its headers immediately, and ends after the first event",
 });
 
 for (const dialect of ["0.4", "2.3", "3.4"] as const) {
-  test(`a quorum read in ${dialect} responds at once, with or without wait`, async () => {
+  test(`a quorum read in ${dialect} responds immediately, even with wait=true`, async () => {
     const { ask } = serveDialect(dialect);
     await ask("PUT /v2/keys/a", { form: "value=x" });
     const response = await ask("GET /v2/keys/a?wait=true&quorum=true&waitIndex=999");

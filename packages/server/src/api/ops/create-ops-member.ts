@@ -25,9 +25,10 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
       member.leaderId !== 0n || waitMs(member.ports.clock, transferMs).then(() => member.leaderId !== 0n),
     isLearner: () => member.isLearner,
     read: async ({ serializable }) => {
-      // The check must take the same path as a client's read. Its result does not matter.
+      // The health check must take the same code path as a client's read. The data that it reads does not matter.
       if (!serializable) {
-        // Fail at once in these states, because the probe would time out before the read does.
+        // Fail immediately if the member is isolated or cannot apply entries, because the health probe would time out before the read
+        // does.
         if (member.cluster.isolation.isActive) return etcdError("noLeader").text;
         if (member.applyMonitor.isStalled) return "this member cannot apply committed entries; check its disk";
         // In Go etcd, a stalled disk makes the read fail. Our reads need no disk I/O, so check for a stall explicitly.

@@ -39,7 +39,7 @@ test("every member of an idle cluster is ready, and the doctor reports ok withou
   assert.deepEqual([status, failuresTolerated, cluster.leader!.member!.store.currentRevision], ["ok", 1, 1]);
 });
 
-test("the doctor detects stalled disks in an idle cluster from any endpoint, and reports that it tolerates no further failure", async () => {
+test("the doctor detects stalled disks in an idle cluster from any endpoint, and reports that the cluster tolerates no further failure", async () => {
   for (const stuck of [[0], [1], [2], [0, 1], [0, 2], [1, 2]])
     for (const asked of [0, 1, 2]) {
       const cluster = await FakeCluster.start(3);

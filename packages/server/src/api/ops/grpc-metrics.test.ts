@@ -15,7 +15,7 @@ test("grpc_server_handled_total is exported as 0 for a method's status codes bef
   assert.equal(metrics.value("grpc_server_handling_seconds", put), undefined);
 });
 
-test("gRPC calls are counted by status code, and an undefined code is counted as Unknown", () => {
+test("gRPC calls are counted by status code, and a code that gRPC does not define is counted as Unknown", () => {
   const metrics = new RecordedMetrics();
   const calls = createGrpcMethodMetrics(metrics, { ...options, extensive: true });
   calls.started.inc();

@@ -21,7 +21,7 @@ export interface GrpcMethodMetrics {
 /** Prometheus' default buckets, which Go's library uses. */
 const secondsBuckets = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** Declares the series of one method. `service` is the full name: `etcdserverpb.KV`. */
+/** Registers the metrics of one gRPC method. `service` is the full name, such as `etcdserverpb.KV`. */
 export function createGrpcMethodMetrics(
   metrics: Metrics,
   options: { service: string; method: string; type: GrpcType; extensive: boolean },

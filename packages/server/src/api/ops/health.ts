@@ -7,7 +7,7 @@ import { plainError, refuseMethod } from "../http/index.ts";
 import type { HealthCheckOptions } from "./health-checks.ts";
 import type { OpsMember } from "./ops-member.ts";
 
-/** Returns the route of `/health`, which counts its responses. */
+/** Returns the route of `/health`. It counts successful and failed checks in metrics. */
 export function createHealth({
   member,
   metrics,
@@ -50,7 +50,7 @@ async function whyUnhealthy(
   if (alarm !== undefined) return `ALARM ${alarm}`;
   if (!serializable && !(await member.hasLeader())) return "RAFT NO LEADER";
 
-  // Liveness probes request a serializable check, and a restart does not repair the audit log.
+  // Skip the audit log for a serializable check. Liveness probes use that check, and a restart would not repair the audit log.
   const auditFailure = serializable ? undefined : member.auditFailure?.();
   if (auditFailure !== undefined) return `AUDIT LOG ERROR:${auditFailure}`;
 

@@ -151,7 +151,7 @@ test("/version reports the cluster and storage versions, or not_decided and unkn
   });
 });
 
-test("/livez and /readyz report their checks", async () => {
+test("/livez and /readyz list the result of each check, and return 503 if one fails", async () => {
   await expect("/livez", { status: 200, body: "ok\n" });
   await expect("/livez/serializable_read?verbose", { status: 200, body: "[+]serializable_read ok\nok\n" });
   await expect("/readyz?verbose", {

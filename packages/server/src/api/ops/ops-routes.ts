@@ -6,7 +6,7 @@ import type { OpsMember } from "./ops-member.ts";
 import { createDebugVars, createLogLevel, createMetricsPage, createVersion, type MetricsText } from "./pages.ts";
 import { createProfiles } from "./profiles.ts";
 
-/** The member and the process that the pages describe, and the release whose format they use. */
+/** Options of the operational HTTP routes: the member and process that they describe, and the etcd release whose format they use. */
 export interface OpsOptions {
   readonly member: OpsMember;
   readonly serverVersion: string;

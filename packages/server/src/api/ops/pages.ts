@@ -1,4 +1,4 @@
-/** `/version`, `/metrics`, `/debug/vars`, and 3.4's `/config/local/log`. */
+/** Serves `/version`, `/metrics`, `/debug/vars`, and 3.4's `/config/local/log`. */
 import type { HttpRequest, HttpResponse, HttpRoute, LogLevel, Metrics } from "../../ports/index.ts";
 import { refuseMethod } from "../http/index.ts";
 import type { OpsMember } from "./ops-member.ts";
@@ -123,7 +123,10 @@ function changeLogLevel(request: HttpRequest, member: OpsMember): HttpResponse {
   return { status: 204, headers: {}, body: "" };
 }
 
-/** Reads the level from a body. Like Go, it matches the field name case-insensitively. */
+/**
+ * Returns the log level name in a JSON request body, or undefined if the body is invalid. Like Go, it matches the field name
+ * case-insensitively.
+ */
 function levelName(body: Uint8Array): string | undefined {
   try {
     const fields = Object.entries(JSON.parse(new TextDecoder().decode(body)) as object);

@@ -1,7 +1,10 @@
 /** Constant gauges that identify the running version. Dashboards join on their labels. */
 import type { Metrics } from "../../ports/index.ts";
 
-/** The release, the runtime and the member, and the features that are named in `--feature-gates`. */
+/**
+ * The values that the version metrics export: the etcd release, the runtime version, the member ID, and the features of
+ * `--feature-gates`.
+ */
 export interface RunningVersion {
   readonly serverVersion: string;
   readonly runtimeVersion: string;

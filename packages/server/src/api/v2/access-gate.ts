@@ -1,9 +1,10 @@
 /**
- * Extends v3 authentication to the HTTP routes outside the v3 API, by the tables in `http/route-rules.ts`. One gate serves every
- * listener and dialect.
+ * Extends v3 authentication to the HTTP routes outside the v3 API, according to the tables in `http/route-rules.ts`. One gate
+ * serves every listener and dialect.
  *
- * Invariants: a change is authorized against the cluster's authentication state, not a lagging member's (`AuthBarrier`). A read that
- * takes time (a long poll, a stream, a quorum read) is authorized again before it delivers, if that state has changed meanwhile.
+ * Invariants: a write is authorized against the cluster's authentication state, not a lagging member's (see `AuthBarrier`). A read
+ * that takes time (a long poll, a stream, a quorum read) is authorized again before it returns data, if that state has changed
+ * meanwhile.
  */
 import type { Clock, HttpHandler, HttpRequest, HttpResponse, Logger } from "../../ports/index.ts";
 import {
@@ -20,7 +21,7 @@ import type { V2AuthGuard } from "./auth-guard.ts";
 /** The authentication state of v3. */
 export interface V3Login {
   readonly isEnabled: boolean;
-  /** Counts the changes of users and roles. */
+  /** The v3 auth revision, which counts the changes to users and roles. */
   readonly revision: number;
   isRoot(request: HttpRequest): Promise<boolean>;
 }
@@ -38,7 +39,7 @@ export interface AccessGateParts {
 /** The access rules for the routes of one HTTP handler. */
 export interface GatedRoutes {
   readonly rules: readonly RouteRule[];
-  /** Returns whether the handler would redirect a change of this route to the leader now, instead of proposing it. */
+  /** Returns whether the handler would currently redirect a write on this route to the leader, instead of proposing it. */
   readonly redirects?: (route: RouteRule) => boolean;
 }
 
@@ -100,7 +101,7 @@ export class AccessGate {
     return this.#ifAllowed(gated, error === undefined ? handler : () => this.#unavailable(gated.route, error));
   }
 
-  /** Returns what the handler would have responded had its proposal failed with this error. */
+  /** Returns the response that the route's handler would have sent if its proposal had failed with `error`. */
   #unavailable(route: RouteRule, error: Error): HttpResponse {
     const headers = { "X-Etcd-Cluster-Id": this.#parts.clusterId.toString(16) };
     if (route.hasErrorCodes) return failureResponse({ code: 300, cause: error.message, index: 0 }, headers);

@@ -12,7 +12,7 @@ import type { Clock } from "../../ports/index.ts";
 /** The clock and the member's methods that an `AuthBarrier` uses. */
 export interface AuthBarrierParts {
   readonly clock: Clock;
-  /** Whether this is the only member, which cannot lag. */
+  /** Returns whether this is the cluster's only member, in which case it cannot lag behind. */
   isAlone(): boolean;
   hasRootUser(): boolean;
   linearizableRead(done: (error?: Error) => void): void;
@@ -30,13 +30,16 @@ export class AuthBarrier {
     this.#parts = parts;
   }
 
-  /** Whether a change has to wait for `catchUp` first. */
+  /** Whether a v2 write must wait for `catchUp` before it is authorized. */
   get isNeeded(): boolean {
     const { clock, isAlone, hasRootUser } = this.#parts;
     return !isAlone() && (hasRootUser() || clock.nowMs() - this.#caughtUpMs > freshMs);
   }
 
-  /** Resolves when this member has applied everything that was committed before the call, or with the error that prevented it. */
+  /**
+   * Resolves to undefined when this member has applied everything that was committed before the call, or to the error that
+   * prevented that.
+   */
   async catchUp(): Promise<Error | undefined> {
     const startMs = this.#parts.clock.nowMs();
     const error = await catchUp(this.#parts);

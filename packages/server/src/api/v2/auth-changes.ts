@@ -1,4 +1,7 @@
-/** Grants and revocations on sorted sets of names, and the error messages for invalid ones. */
+/**
+ * Applies grants and revocations to v2 users and roles, whose lists are sorted sets of names, and builds the errors for invalid
+ * changes.
+ */
 import type { Permissions, Texts, V2Role, V2User } from "./auth-records.ts";
 
 /** The HTTP status and message with which a change to a user or role is rejected. */
@@ -55,7 +58,7 @@ function without(paths: ReadonlySet<string>, revoked: Texts): string[] {
   return [...paths].filter((path) => !(revoked ?? []).includes(path)).sort();
 }
 
-/** Returns whether two lists are the same, `null` and empty being different. */
+/** Returns whether two lists of strings are equal. `null` is not equal to an empty list. */
 export function sameTexts(left: Texts, right: Texts): boolean {
   if (left === null || right === null) return left === right;
   return left.length === right.length && left.every((text, at) => text === right[at]);

@@ -42,12 +42,12 @@ export class V2AuthGuard {
     return this.#store.isEnabled;
   }
 
-  /** Returns whether a request may access a key; synchronously while authentication is disabled. */
+  /** Returns whether a request may access a key. The result is synchronous while authentication is disabled. */
   mayAccess(request: HttpRequest, access: KeyAccess): boolean | Promise<boolean> {
     return this.#store.isEnabled ? this.#mayAccess(request, access) : true;
   }
 
-  /** Returns whether the request comes from someone with the role root. */
+  /** Returns whether the request comes from a user with the role `root`. Always true while authentication is disabled. */
   mayAdminister(request: HttpRequest): boolean | Promise<boolean> {
     if (!this.#store.isEnabled) return true;
     return this.#userOf(request).then((user) => user?.roles?.includes(rootRole.role) ?? false);

@@ -21,7 +21,7 @@ export interface V2Role {
   readonly revoke: Permissions;
 }
 
-/** A user, or a request to change one. In the tree, the password is its hash. */
+/** A v2 user, or a request to change one. When the user is stored in the v2 tree, `password` holds the password's hash. */
 export interface V2User {
   readonly user: string;
   readonly password: string;
@@ -54,7 +54,7 @@ export function formatRole({ role, permissions }: V2Role): string {
   return `{"role":${quote(role)},"permissions":{"kv":{"read":${formatTexts(read)},"write":${formatTexts(write)}}}}`;
 }
 
-/** Returns a user as it is stored, with the hash of the password. */
+/** Returns a user's JSON as it is stored in the v2 tree, including the password hash. */
 export function formatStoredUser({ user, password, roles }: V2User): string {
   return `{"user":${quote(user)},"password":${quote(password)},"roles":${formatTexts(roles)}}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Users and roles of the v2 API, stored as keys below `/2`. They are read from this member's own tree and changed through the
- * log. Source: etcd's v2 auth document, and responses recorded from Go etcd.
+ * Users and roles of the v2 API, stored as keys below `/2`. They are read from this member's own tree and changed through the log.
+ * The behaviour follows etcd's v2 auth documentation, and responses recorded from Go etcd.
  */
 import { Request } from "@etcd-ts/proto";
 import type { Passwords } from "../../ports/index.ts";
@@ -38,7 +38,7 @@ const attemptsMax = 8;
 const root = namespaces.auth;
 const enabledPath = `${root}/enabled`;
 
-/** Users, roles and the enabled flag: read from the local tree, and changed through the log. */
+/** Stores the v2 users, roles and auth-enabled flag. Reads use the local tree, and changes go through the replicated log. */
 export class V2AuthStore {
   readonly #member: V2Member;
   readonly #passwords: Passwords;
@@ -82,7 +82,7 @@ export class V2AuthStore {
 
   async updateUser(change: V2User): Promise<AuthOutcome<V2User>> {
     if (this.user(change.user) === undefined) return noSuchUser(change.user);
-    // Hash before reading the record, so that a concurrent change is not overwritten.
+    // Hash the password before reading the user's record, so that a change made while hashing is not overwritten.
     const password = change.password === "" ? "" : await this.#passwords.hash(change.password);
     return this.#rewrite(userPath(change.user), () => {
       const old = this.user(change.user);
@@ -153,7 +153,7 @@ export class V2AuthStore {
     return names.sort();
   }
 
-  /** Stores the record that `change` returns at `path` with a compare-and-swap, and retries after a concurrent change. */
+  /** Calls `change`, and stores the record that it returns at `path` with a compare-and-swap. Retries after a concurrent change. */
   async #rewrite<T extends object>(path: string, change: () => Changed<T> | AuthProblem): Promise<AuthOutcome<T>> {
     let failure = await this.#prepare();
     for (let attempt = 0; attempt < attemptsMax && (failure === undefined || failure.code === 101); attempt++) {

@@ -27,7 +27,10 @@ interface Call extends V2AuthParts {
   readonly headers: Readonly<Record<string, string>>;
 }
 
-/** Serves the auth API; `rest` is the decoded path after `/v2/auth`. Returns undefined for an unknown path. */
+/**
+ * Returns the handler of the v2 auth API. Its `rest` parameter is the decoded path after `/v2/auth`. The handler returns undefined
+ * for an unknown path.
+ */
 export function createAuth(
   parts: V2AuthParts,
 ): (request: HttpRequest, rest: string) => Promise<HttpResponse> | HttpResponse | undefined {
@@ -49,7 +52,7 @@ export function createAuth(
   };
 }
 
-/** Checks the HTTP method and the caller's permission, then serves the request. */
+/** Checks the HTTP method and that the caller has the v2 role `root`, and then serves the request. */
 async function asRoot(
   call: Call,
   { methods, serve }: { methods: readonly string[]; serve: () => Promise<HttpResponse> | HttpResponse },

@@ -17,7 +17,10 @@ export interface V2MemberParts {
 const nodeOverheadBytes = 256;
 const noAppends = { sendAppendRequestCount: 0, recvAppendRequestCount: 0 };
 
-/** Returns a view of the member. Its only own state is its creation time, which clients see as the member's start time. */
+/**
+ * Adapts a member to the `V2Member` interface. The adapter's only state is its creation time, which clients see as the member's
+ * start time.
+ */
 export function createV2Member(member: FullMember, { clock, stats }: V2MemberParts): V2Member {
   const startTimeMs = clock.wallMs();
   const { v2, membership } = member;
@@ -58,7 +61,7 @@ export function createV2Member(member: FullMember, { clock, stats }: V2MemberPar
 /** @deprecated The old name of `createV2Member`, which does the same. */
 export const v2MemberOf = createV2Member;
 
-/** Proposes a request, unless the store is full. Deletes free space, so they are always proposed. */
+/** Proposes a request, or rejects with `noSpace` if the store is full. A delete frees space, so it is always proposed. */
 function propose(member: FullMember, request: Request, isAwaited: IsAwaited | undefined): Promise<V2Result> {
   const { method, path, val } = request;
   const grows = method === v2Methods.put || method === v2Methods.post || method === v2Methods.compareAndSwap;

@@ -73,7 +73,7 @@ export function withAdmission(handler: HttpHandler, parts: HttpAdmissionParts): 
   };
 }
 
-/** Counts a long poll as an open watch until its body ends or its client leaves. */
+/** Counts a long poll as an open watch until its response body ends or its client disconnects. */
 function countedAsWatch(
   response: HttpResponse,
   { request, http, watches }: Pick<HttpAdmissionParts, "watches"> & { request: ClientRequest; http: HttpRequest },

@@ -1,6 +1,6 @@
 /**
- * `/v2/keys` as releases from 2.0 on serve it. A read is served from this member's tree, or with `quorum=true` through the
- * log; a watch sends its headers at once and its events as they come.
+ * Serves `/v2/keys` as etcd 2.0 and later do. A read is served from this member's tree or, with `quorum=true`, through the log. A
+ * watch sends its headers immediately, and its events as they occur.
  */
 import { etcdError, type Request } from "@etcd-ts/proto";
 import type { Overload } from "../../features/limits/index.ts";
@@ -36,7 +36,7 @@ export interface KeysDialect {
   readonly watchRules: WatchRules;
 }
 
-/** The member, its auth guard, and the release to emulate. */
+/** The dependencies of the `/v2/keys` handler: the member, its auth guard, and the release to emulate. */
 export interface KeysParts {
   readonly member: V2Member;
   readonly dialect: KeysDialect;
@@ -49,7 +49,10 @@ const methods = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 /** The format of nodes in responses to clients: keys are reported without their `/1` namespace prefix. */
 export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey: "", emptyValues: true };
 
-/** Serves the keys API; `path` is the decoded path after `/v2/keys`. A request that needs no proposal or password check is served synchronously. */
+/**
+ * Returns the handler of the v2 keys API. Its `path` parameter is the decoded path after `/v2/keys`. A request that needs no
+ * proposal or password check is served synchronously.
+ */
 export function createKeys(
   parts: KeysParts,
 ): (request: HttpRequest, path: string) => HttpResponse | Promise<HttpResponse> {

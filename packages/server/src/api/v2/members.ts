@@ -15,7 +15,7 @@ export interface MembersDialect extends PeerUrlRules {
   readonly removesLastMember: boolean;
 }
 
-/** The member, its auth guard, and the release to emulate. */
+/** The dependencies of the `/v2/members` handler: the member, its auth guard, and the release to emulate. */
 export interface MembersParts {
   readonly member: V2Member;
   readonly dialect: MembersDialect;
@@ -86,7 +86,7 @@ async function remove(call: Call): Promise<HttpResponse> {
   return settle(await call.member.removeMember(id), { ...call, id });
 }
 
-/** Returns the empty response to a successful membership change, or the error response. */
+/** Converts the outcome of a membership change to an HTTP response, which is empty on success. */
 function settle(outcome: MembershipOutcome, { id, dialect, headers }: Call & { id: bigint }): HttpResponse {
   switch (outcome) {
     case "idExists":
@@ -150,7 +150,7 @@ export function formatMember({ id, name, peerUrls, clientUrls }: ClusterMember):
 
 /** The rules by which a release validates peer URLs. */
 interface PeerUrlRules {
-  /** Schemes that a peer URL may have, as error texts list them. */
+  /** The allowed schemes of a peer URL, as text for error messages, such as "http or https". */
   readonly schemes: string;
   readonly allowsUnixUrls: boolean;
 }

@@ -1,4 +1,7 @@
-/** Counts and times key requests by method, as etcd 2 and 3 do: after parsing and authorization, and excluding watches. */
+/**
+ * Counts and times v2 key requests by method, as etcd 2 and 3 do. A request is counted only after it is parsed and authorized, and
+ * watches are excluded.
+ */
 import type { Request } from "@etcd-ts/proto";
 import type { Clock, Counter, Histogram, Metrics } from "../../ports/index.ts";
 

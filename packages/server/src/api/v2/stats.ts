@@ -46,7 +46,7 @@ function rates(figures: Record<string, number | undefined>): Record<string, numb
   );
 }
 
-/** Returns the leader's statistics of its followers; 403 on other members. */
+/** Responds with the leader's statistics for each follower. Responds with 403 if this member is not the leader. */
 export function leaderStats(member: V2Member): HttpResponse {
   const followers = member.followerStats();
   if (followers === undefined) return messageResponse(403, "not current leader");

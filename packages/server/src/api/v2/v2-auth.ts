@@ -1,4 +1,7 @@
-/** Users and roles of the APIs before v3, and the guard that checks them: one of each for all listeners and releases. */
+/**
+ * Creates the store of v2 users and roles, and the guard that checks requests against them. All listeners and dialects before v3
+ * share one store and one guard.
+ */
 import type { Passwords } from "../../ports/index.ts";
 import { V2AuthGuard } from "./auth-guard.ts";
 import { V2AuthStore } from "./auth-store.ts";
@@ -15,7 +18,7 @@ export function createV2Auth(
   member: V2Member,
   options: {
     readonly passwords: Passwords;
-    /** Whether the common name of a client's certificate names a user. */
+    /** Whether a client certificate authenticates the user whose name is the certificate's common name. */
     readonly trustsCertificates: boolean;
     /** Whether a SPIFFE ID in a client certificate takes the place of its common name. */
     readonly usesSpiffe?: boolean | undefined;

@@ -38,7 +38,7 @@ export type MembershipOutcome = "done" | "idExists" | "peerUrlExists" | "notFoun
 export interface V2Member {
   readonly id: bigint;
   readonly clusterId: bigint;
-  /** The index of the v2 tree. */
+  /** Returns the current v2 index, which counts the changes to the v2 tree. */
   index(): number;
   raftIndex(): number;
   raftTerm(): number;
@@ -47,7 +47,7 @@ export interface V2Member {
   /** Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
   propose(request: Request, isAwaited?: () => boolean): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
-  /** Schedules large listings. If absent, they are served at once. */
+  /** The scheduler and memory guard for large directory listings. If absent, such listings are served immediately. */
   readonly listings?: Overload & { isLarge(options: Pick<ReadOptions, "path" | "recursive">): boolean };
   /** Returns a node of the local tree with its content, without counting as a read. */
   peek(path: string): NodeView | undefined;

@@ -37,7 +37,7 @@ export const v2Dialects: Readonly<Record<V2Dialect, KeysDialect & MembersDialect
   },
 };
 
-/** The member with its users, and the release to emulate. */
+/** Options of the v2 routes: the member, its v2 auth store and guard, and the etcd release to emulate. */
 export interface V2RoutesOptions {
   readonly member: V2Member;
   readonly dialect: V2Dialect;

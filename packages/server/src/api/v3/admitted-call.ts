@@ -22,7 +22,7 @@ export interface AdmittedCallParts {
 
 const canceled: RequestResult = { code: grpcCodes.canceled, message: "context canceled", responseBytes: 0 };
 
-/** The part that unary and streaming calls share. */
+/** Base class of `AdmittedUnary` and `AdmittedStream`. It presents a call to `Admission` as a `ClientRequest`, and reports its result. */
 abstract class AdmittedCall<Call extends ServerCall> implements ServerCall, ClientRequest {
   readonly kind: RequestKind;
   protected readonly call: Call;

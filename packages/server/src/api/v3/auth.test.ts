@@ -164,7 +164,7 @@ test("a short password is accepted with a warning, and one of more than 72 bytes
   await assert.rejects(api.ask(Auth.UserAdd, { name: "c", password: "x".repeat(73) }), { code: "passwordTooLong" });
 });
 
-test("a verified certificate's common name identifies a user if configured, but never for the gateway", async () => {
+test("with trustsCertificates, a verified certificate's common name identifies a user, except in calls forwarded by a gRPC gateway", async () => {
   const { refusal } = await fixture({ trustsCertificates: true });
   const certified = (commonName: string, isVerified = true) => {
     const names = { commonName, dnsNames: [], ipAddresses: [], uris: [] };

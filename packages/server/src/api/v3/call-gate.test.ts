@@ -165,7 +165,7 @@ test("a call that fails an admission check does not reach its handler, and is re
   assert.deepEqual(seen, ["10.0.0.1 8", "10.0.0.1 8", "10.0.0.1 8"]);
 });
 
-test("a member that cannot apply ends its watches and rejects new ones, until it applies again", () => {
+test("a member that cannot apply entries ends its watches and rejects new ones, until it applies entries again", () => {
   const { member, open } = fixture();
   const watch = open(Watch.Watch.path, required);
   member.applyMonitor.tick(0, 1);

@@ -232,7 +232,10 @@ export class CallGate implements V3Methods {
     );
   }
 
-  /** Waits for a read index, then authorizes the call. Once the user root exists, `auth enable` may be committed but not yet applied. */
+  /**
+   * Waits for a linearizable read, and then authorizes the call. The wait is needed once the user root exists, because `auth
+   * enable` may then be committed but not yet applied on this member.
+   */
   #authorizeCaughtUp(call: AdmittedUnary, route: Route<AdmittedUnary>): void {
     this.#member.linearizableRead((error) => {
       if (error !== undefined) route.refuse(call, statusOf(error));

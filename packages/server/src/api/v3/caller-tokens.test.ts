@@ -42,7 +42,7 @@ test("a token with an index far in the future is rejected after one linearizable
   assert.equal(tokens.requesterOf("bbbbbbbbbbbbbbbb.999999999999999"), undefined);
 });
 
-test("if the cluster has etcd 3.4 members, a token is issued with its index plus one, as they expect, and is still accepted", async () => {
+test("in a cluster with etcd 3.4 members, a token is issued with its log index plus one, as 3.4 expects, and is accepted locally too", async () => {
   assert.equal(await fixture().tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.7");
   const { tokens } = fixture({ hasEtcd34: true });
   assert.equal(await tokens.issue("u", "abcdefghijklmnop.7"), "abcdefghijklmnop.8");

@@ -46,8 +46,8 @@ export class SimpleCallerTokens implements CallerTokens {
   }
 
   /**
-   * Waits for a read index if the token may have been issued by a member that is ahead of this one. It does not wait for the
-   * index in the token, because that index is untrusted.
+   * Waits for a linearizable read if the token may have been issued by a member that is ahead of this one. It does not wait for
+   * the log index in the token, because a client could forge that index.
    */
   learn(token: string): Promise<void> | undefined {
     const { auth, appliedIndex } = this.#member;

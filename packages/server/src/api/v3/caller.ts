@@ -8,7 +8,7 @@ export interface CallObserver {
   readonly clock: Clock;
 }
 
-/** The connection of a call, and the origin of an in-process call. */
+/** Describes the connection of a call and, for an in-process call, where the call came from. */
 export interface CallPeer extends PeerInfo {
   /** Set for a call from the JSON gateway. A common name does not authenticate there, so the certificate is passed here and not in `tls`. */
   readonly gateway?: {
@@ -17,9 +17,9 @@ export interface CallPeer extends PeerInfo {
     /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */
     hasLeft?(): boolean;
   };
-  /** Set for a call that is a step of another call. */
+  /** Set for a call that another call makes internally, such as the Txn of a Lock call. */
   readonly isNested?: true;
-  /** For a nested call, the method path of the call of which it is a step. */
+  /** For a nested call, the method path of the outer call that made it. */
   readonly outerMethod?: string;
 }
 

@@ -125,7 +125,7 @@ export class Callers {
   #authorizeRead(call: Calling, judge: (by: Requester) => AuthRefusal): void {
     const by = this.of(call);
     refuse(judge(by));
-    // A JWT carries its own auth revision; one that is ahead of this cluster's was issued by another cluster.
+    // A JWT carries its own auth revision. If that is ahead of this cluster's auth revision, another cluster issued the token.
     if (by !== nobody && by.authRevision !== this.#auth.store.revision) refuse("authOldRevision");
   }
 
@@ -141,7 +141,7 @@ export class Callers {
       return username === "" ? nobody : { username, authRevision };
     }
 
-    // A separate gateway presents its own certificate, not its client's.
+    // A separate gRPC gateway process (recognized by `grpcgateway-accept`) presents its own certificate, not its client's.
     if (tls?.isVerified !== true || metadata.get("grpcgateway-accept") !== undefined) return nobody;
     return { username: tls.certificate ? certificateName(tls.certificate, this.#usesSpiffe) : "", authRevision };
   }

@@ -1,4 +1,4 @@
-/** Connects a call to its proposal, so that a write is not delayed or repeated for a client that has given up. */
+/** Tells a proposal whether its client is still waiting, so that a write is not delayed or retried for a client that has given up. */
 import type { IsAwaited } from "../../member/index.ts";
 import type { CallPeer } from "./caller.ts";
 
@@ -7,7 +7,8 @@ export function clientWaitOf(call: { readonly cancelled: boolean; readonly peer:
   return () => {
     if (call.cancelled) return false;
 
-    // Only the outer call may cancel a nested call, because the outer call's cleanup must run even after the client has left.
+    // A nested call counts as awaited until the outer call cancels it, because the outer call's cleanup must run even after the client
+    // has left.
     const { isNested, gateway } = call.peer;
     return isNested === true || gateway?.hasLeft?.() !== true;
   };

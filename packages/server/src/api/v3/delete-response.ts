@@ -11,7 +11,7 @@ const prevKvsTag = 0x1a;
 /** Maximum numbers of bytes and keys that are encoded before yielding. A response with at most `keysMax` keys is sent at once. */
 const slice = { bytesMax: 256 * 1024, keysMax: 2048 } as const;
 
-/** Sends the response, in slices if it has many previous key-values. */
+/** Sends a DeleteRange response. One with many previous key-values is sent in pieces, over several time slices. */
 export function respondToDelete(
   { router, reads, call }: Omit<ReadTxnParts, "member">,
   response: raw.DeleteRangeResponseRaw,

@@ -17,7 +17,7 @@ export interface Failing {
   fail(status: { code: number; message: string }): void;
 }
 
-/** Ends a call with the status that belongs to the error. */
+/** Ends a call with the gRPC status that corresponds to the error. */
 export function failCall({ log }: { readonly log: Logger }, call: Failing, error: unknown): void {
   const status = statusOf(error);
   if (status.code === grpcCodes.internal && !(error instanceof DecodeError)) {

@@ -7,7 +7,7 @@ import { keyBytes } from "../../lib/key-string.ts";
 import { type Handlers, unary } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Maximum number of ranges in a response. Anything beyond it is only counted, in `others`. */
+/** Maximum number of watched ranges that a response lists. The rest are only counted, in the `others` field. */
 const rangesMax = 10_000;
 
 /** Returns the handlers of the Inspect service. */

@@ -1,4 +1,7 @@
-/** Tests logins on servers that share a fake journal: what its tables contain, and on which servers and for how long a token works. */
+/**
+ * Tests logins on servers that share a fake journal: what the journal's tables contain, on which servers a token works, and for
+ * how long.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { services } from "@etcd-ts/proto";

@@ -37,7 +37,7 @@ import type { LocalCalls } from "./local-calls.ts";
 const sessionTtlSeconds = 60;
 const slash = 0x2f;
 
-/** A contender's entry in the queue. */
+/** A contender's key in the wait queue of a lock or an election. */
 export interface Place {
   readonly key: Uint8Array;
   readonly lease: bigint;
@@ -68,8 +68,8 @@ export class KeyQueue {
   }
 
   /**
-   * Joins the queue with a lease (0n grants a new one), or returns the lease's existing entry. Rejects for an unknown
-   * lease. Completes even if the caller cancels, so that the entry is known and can be removed.
+   * Joins the queue with the lease `wanted` (0n grants a new lease), or returns that lease's existing entry. Rejects for an
+   * unknown lease. Completes even if the caller cancels, so that the entry is known and can be removed.
    */
   async enter(wanted: bigint, value: Uint8Array): Promise<Place> {
     const lease = wanted === 0n ? await this.#newLease() : wanted;

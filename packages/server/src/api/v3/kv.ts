@@ -58,7 +58,7 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
     call.reply(raw.PutResponseRaw.encode(response));
   };
 
-  // The original bytes go into the log, so the request is never encoded again.
+  // Propose the request's original bytes, so that it does not have to be encoded again.
   member.propose("put", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
 }
 

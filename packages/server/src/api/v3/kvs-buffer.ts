@@ -1,8 +1,10 @@
 /**
- * Collects the encoded `kvs` field of a RangeResponse in recycled chunks, so that a page is read once and allocates nothing per key.
+ * Collects the encoded `kvs` field of a RangeResponse in recycled chunks, so that a page of results is read only once and needs no
+ * allocation per key.
  *
- * Bounds: a buffer may always hold `smallBytesMax`. It grows beyond that only up to `bufferBytesMax`, and while the buffers of the member
- * together hold less than `sharedBytesMax`. Otherwise it drops its content and goes on counting bytes.
+ * Bounds: a buffer may always hold `smallBytesMax`. It may grow beyond that up to `bufferBytesMax`, but only while all buffers of
+ * the member together hold less than `sharedBytesMax`. A buffer that exceeds these bounds drops its content and only counts bytes
+ * from then on.
  */
 import { sizeOfVarint32, writeVarint32 } from "@etcd-ts/proto";
 import { BufferPool } from "@etcd-ts/wire";
@@ -24,13 +26,13 @@ const noBytes = new Uint8Array(0);
 type Copy = (source: Uint8Array, target: Uint8Array, offset: number) => void;
 const copyWithSet: Copy = (source, target, offset) => target.set(source, offset);
 
-/** The memory that the buffers of one member share. */
+/** The buffer pool and memory budget that all `KvsBuffer`s of one member share. */
 export class KvsMemory {
   readonly #pool = new BufferPool(idleBytesMax);
   readonly #bytesMax: number;
   #usedBytes = 0;
 
-  /** `responseBytesMax` is the memory limit's budget for all responses, of which the buffers may take half. */
+  /** `responseBytesMax` is the number of bytes that the memory limit allows for all responses. The buffers may use half of that. */
   constructor(responseBytesMax = Number.POSITIVE_INFINITY) {
     this.#bytesMax = Math.min(sharedBytesMax, responseBytesMax / 2);
   }
@@ -109,7 +111,7 @@ export class KvsBuffer {
     return offset + this.#sizeBytes;
   }
 
-  /** Yields the content of a complete buffer in pieces. Each is recycled when the next is requested. */
+  /** Yields the content of a complete buffer in pieces. Each piece's memory is recycled when the next piece is requested. */
   *drain(): Generator<Uint8Array> {
     this.#isComplete = false;
     while (this.#chunks.length > 0) {
@@ -119,7 +121,7 @@ export class KvsBuffer {
     }
   }
 
-  /** Gives all chunks back to the shared memory. Idempotent. */
+  /** Drops the content, and returns all chunks to the `KvsMemory` pool. Idempotent. */
   discard(): void {
     this.#isComplete = false;
     this.#last = noBytes;

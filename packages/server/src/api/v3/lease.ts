@@ -56,7 +56,10 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   };
 }
 
-/** Wraps a reply so that the caller is authorized against the response's content, and gets the error instead if that fails. */
+/**
+ * Wraps `reply` so that `judge` first checks the caller's permission for the content of the response. If `judge` throws, its error
+ * is sent instead.
+ */
 function judging<Response>(reply: Reply<Response>, judge: (response: Response) => void): Reply<Response> {
   return (error, response) => {
     const refusal = error ?? (response === undefined ? undefined : refusalIn(() => judge(response)));
@@ -77,7 +80,7 @@ function grant(
 }
 
 function timeToLive(member: V3Member, request: LeaseTimeToLiveRequest, reply: Reply<LeaseTimeToLiveResponse>): void {
-  // The leader responds only after confirming its quorum, so a read index on this member would add nothing.
+  // No linearizable read is needed on this member, because the leader responds only after confirming its quorum.
   member.cluster.leases.timeToLive(request.id, { keys: request.keys }).then((lease) => {
     if (lease instanceof Error) reply(lease);
     else replyTimeToLive(member, { id: request.id, lease }, reply);

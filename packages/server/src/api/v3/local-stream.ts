@@ -9,10 +9,16 @@ import type { Caller } from "./caller.ts";
 import type { CallEnded } from "./observed-call.ts";
 
 const waitingBytesMax = 1 << 20;
-/** Maximum bytes of buffered `ResponsePiece`s before backpressure. It is low because the caller converts them in one event loop turn. */
+/**
+ * Maximum total size in bytes of buffered `ResponsePiece`s before backpressure applies. The limit is low because the caller
+ * converts all buffered pieces in one event loop turn.
+ */
 const waitingPieceBytesMax = 64 << 10;
 const framePrefixBytes = 5;
-/** Maximum size in bytes of a message that is reassembled from pieces. It fits the largest default put with its previous value. */
+/**
+ * Maximum size in bytes of a message that is reassembled from pieces. It is enough for the largest put that the default limits
+ * allow, together with its previous value.
+ */
 const gatheredBytesMax = 4 << 20;
 
 /** Part of an encoded response that is too large to buffer. */
@@ -52,7 +58,10 @@ export class LocalStream<Request, Response> implements AsyncIterable<Response> {
     this.#end.receive(this.#method.request.encode(request));
   }
 
-  /** Resolves when the handler has taken all requests and has room for responses, or the call has ended. Only one caller may wait. */
+  /**
+   * Resolves when the handler has consumed all requests and the response buffer has room, or when the call has ended. Only one
+   * caller may wait at a time.
+   */
   writable(): Promise<void> {
     return this.#end.writable();
   }

@@ -101,7 +101,7 @@ test("a client that disconnects while its key is being written leaves no key beh
   assert.deepEqual(await keys(), []);
 });
 
-test("cancelling a second call with the holder's lease does not release the lock", async () => {
+test("cancelling a second Lock call that uses the holder's lease does not release the lock", async () => {
   const { settle, grant, keys, lock } = await fixture();
   await grant(1n);
   await settle(lock(1n));

@@ -18,7 +18,7 @@ import type { CallerTokens } from "./caller-tokens.ts";
 import type { LocalLogins } from "./local-logins.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Maximum number of password checks while users or roles keep changing. */
+/** Maximum number of password checks per login. The check is repeated if users or roles change during it. */
 const attemptsMax = 10;
 
 /** The dependencies of the Authenticate call. */
@@ -68,7 +68,7 @@ export async function logIn(parts: LogInParts, request: LogInRequest): Promise<A
   throw etcdError("authOldRevision");
 }
 
-/** Like `logIn`, but falls back to a diagnostic token (`local-logins.ts`) if the login does not commit. */
+/** Like `logIn`, but falls back to a diagnostic token (see `local-logins.ts`) if the login entry is not committed in time. */
 export async function logInToDiagnose(parts: LogInParts, request: LogInRequest): Promise<AuthenticateResponse> {
   const { member, local, log } = parts;
   if (local === undefined) return logIn(parts, request);
@@ -86,7 +86,7 @@ export async function logInToDiagnose(parts: LogInParts, request: LogInRequest):
     throw error;
   });
 
-  // An auth change that this member has not applied may be committed already, and may revoke this password.
+  // The log may hold an auth change that is already committed but not yet applied on this member, and that revokes this password.
   if (member.cluster.isolation.hasAuthChange?.() === true) throw etcdError("noLeader");
   if (member.auth.store.revision !== revision) throw etcdError("authOldRevision");
   return { header: undefined, token: local.issue(request.name, "diagnostic") };

@@ -79,7 +79,7 @@ function* holdingPlace(reads: LongReads): LongRead {
   yield { onWritable() {} };
 }
 
-test("a read blocked by backpressure resumes on drain, and ignores drain events at other times", () => {
+test("a read that is blocked by backpressure resumes on a drain event, and ignores drain events while it is not blocked", () => {
   const { seen, start, pass } = fixture();
   let tell = () => {};
   const answer = {

@@ -30,7 +30,7 @@ export interface Writable {
  */
 export type LongRead = Generator<Places | Writable | undefined, void, void>;
 
-/** The call that a read serves. Reads are scheduled by its connection. */
+/** The call that a read serves. The scheduler queues reads by the call's connection. */
 export interface ReadCaller {
   readonly peer: { readonly address: string };
   readonly cancelled?: boolean;
@@ -49,7 +49,10 @@ export class LongReads {
   readonly sending: Places;
   readonly transactions: Places;
   readonly snapshots: Places;
-  /** Slots for the long responses of applied writes. The queue is unbounded, because the limit on pending proposals bounds it. */
+  /**
+   * Slots for sending the long responses of applied writes. Their queue has no limit of its own, because the limit on pending
+   * proposals already bounds it.
+   */
   readonly afterWrites: Places;
   readonly memory: ReadGuards["memory"];
   readonly #scheduler: FairScheduler;
@@ -62,7 +65,8 @@ export class LongReads {
     this.memory = memory;
     const isLight = (connection: string) => scheduler.isLight(connection);
 
-    // A slot may take a quarter of a mebibyte for sending, and four times that for reading.
+    // A sending slot may use 256 KiB, and a reading slot 1 MiB. Size each of the two pools to about a quarter of the connection
+    // budget.
     const fitting = Math.floor((memory?.budgets.connectionBytes ?? Number.POSITIVE_INFINITY) / (1024 * 1024));
     this.reading = new Places(Math.min(readingMax, Math.ceil(fitting / 4)), isLight);
     this.sending = new Places(Math.min(sendingMax, fitting), isLight);
@@ -72,19 +76,20 @@ export class LongReads {
       checksMemory: false,
     });
 
-    // A snapshot streams in little memory, and a backup matters most when the member is in trouble. The store cannot reuse pages
-    // while a snapshot reads it, so throttling one in favour of writes would make the file grow.
+    // Snapshots skip the memory check, because they stream in little memory and a backup matters most when the member is in trouble.
+    // They are not throttled in favour of writes either: the store cannot reuse pages while a snapshot reads it, so a slow snapshot
+    // would make the file grow.
     this.snapshots = new Places(snapshotsMax, () => false, { checksMemory: false, isThrottled: false });
   }
 
-  /** Counts bytes of a response that an I/O thread will send. */
+  /** Reports to the scheduler that `sizeBytes` of a response were passed to an I/O thread for sending. */
   handedOver(sizeBytes: number): void {
     this.#scheduler.handedOver(sizeBytes);
   }
 
   /**
-   * Calls `start` now or in the connection's turn. `start` may work for a millisecond before it responds or calls `run`. Passes any
-   * exception to `fail`. Does nothing if the call is cancelled before its turn.
+   * Calls `start` immediately, or when the scheduler next serves the call's connection. `start` may work for a millisecond before
+   * it responds or calls `run`. Passes any exception to `fail`. Does nothing if the call is cancelled while it waits.
    */
   serve(call: ReadCaller, start: () => void, fail: (error: unknown) => void): void {
     try {
@@ -107,8 +112,8 @@ export class LongReads {
   }
 
   /**
-   * Runs a read: synchronously up to its first yield, then one slice at a time. Passes any exception to `fail`; the read waits for
-   * memory before its first slot. Returns a function that cancels the read, and does nothing once the read has finished.
+   * Runs a read synchronously up to its first yield, and then one slice at a time. Before the read gets its first slot, it waits
+   * for free memory. Any exception is passed to `fail`. Returns a function that cancels the read if it has not finished yet.
    */
   run(read: LongRead, fail: (error: unknown) => void, call?: ReadCaller): () => void {
     const connection = call?.peer.address ?? "";
@@ -172,7 +177,7 @@ export class LongReads {
   }
 }
 
-/** Returns the error for a failed wait for memory: either memory stayed short, or the member is stopping. */
+/** Returns the error for a request that waited for memory in vain: either memory stayed low, or the member is stopping. */
 function errorOf({ message }: Refusal): Error {
   return etcdError(errorCodeOfText(message) ?? "memoryLimit");
 }
@@ -183,7 +188,7 @@ interface Place {
   release(): void;
 }
 
-/** How the reads that use one kind of slot are admitted and scheduled. */
+/** Options of a `Places` semaphore: how the reads that use it are admitted and scheduled. */
 interface PlacesOptions {
   /** Maximum number of reads that wait for a slot. Default: `waitingMax`. */
   readonly queuedMax?: number;
@@ -194,8 +199,9 @@ interface PlacesOptions {
 }
 
 /**
- * A counting semaphore that is fair between connections. Waiting connections are served round robin. An `isLight` connection with no
- * slot gets one from a reserve of the same size, so that a few slow readers cannot lock everyone else out.
+ * A counting semaphore that is fair between connections. Waiting connections are served round robin. A connection for which
+ * `isLight` is true, and which holds no slot, can get one from a reserve as large as the main pool. This way a few slow readers
+ * cannot lock everyone else out.
  */
 export class Places {
   readonly checksMemory: boolean;

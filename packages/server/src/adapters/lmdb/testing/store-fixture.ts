@@ -1,4 +1,4 @@
-/** Random changes to a store, and its whole content in a form that tests can compare. */
+/** Test helpers that make random changes to a store, and hash its whole content so that tests can compare it. */
 import { createHash } from "node:crypto";
 import { KeyValue } from "@etcd-ts/proto";
 import { type Backend, buckets, type Random } from "../../../ports/index.ts";

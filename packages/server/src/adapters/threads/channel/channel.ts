@@ -23,7 +23,10 @@ export interface ChannelParts<Incoming, Outgoing> {
   notify(): void;
 }
 
-/** The code of a record that carries a part of the next record's payload. Its argument is the size of the whole payload. */
+/**
+ * The code of a fragment record, which carries a part of a payload that is too large for one record. Its argument is the size of
+ * the whole payload.
+ */
 const fragmentCode = 0;
 
 /** One end of a channel. Sending never blocks or fails, and payloads may have any size. */
@@ -31,9 +34,12 @@ export class Channel<Incoming, Outgoing> {
   readonly #incoming: Ring;
   readonly #outgoing: Ring;
   readonly #parts: ChannelParts<Incoming, Outgoing>;
-  /** Records that did not fit into the ring. Each sender bounds its share with a `SendWindow`, or has one record per request. */
+  /**
+   * Records that did not fit into the ring. The list is bounded, because each sender uses a `SendWindow` or sends only one record
+   * per request.
+   */
   #backlog: RingRecord[] = [];
-  /** The payload whose fragments are arriving. */
+  /** The large payload that is being reassembled from fragments, if any. */
   #assembly: { readonly bytes: Uint8Array; filledBytes: number } | undefined;
   #willNotify = false;
   #isPolling = false;
@@ -67,7 +73,7 @@ export class Channel<Incoming, Outgoing> {
     this.#isPolling = true;
     setImmediate(this.#pollAgain);
 
-    // A notification can also mean that the other end has made room.
+    // Retry the backlog, because a notification can also mean that the other thread has made room in the outgoing ring.
     this.#sendBacklog();
 
     this.#incoming.read(this.#receive);

@@ -1,6 +1,7 @@
 /**
- * Converts between the tagged records of `protocol.ts` and the untyped records of a ring. A protocol is a table of layouts by scope and
- * kind. The types of its records are derived from that table, so the sender and the receiver cannot disagree about a field.
+ * Converts between the tagged records of `protocol.ts` and the untyped records of a ring. A protocol is a table of layouts by
+ * scope and kind. The types of its records are derived from that table, so the sender and the receiver cannot disagree about a
+ * field.
  */
 import { assert } from "../../../lib/assert.ts";
 import { argumentCountMax, type RingRecord } from "./ring.ts";
@@ -14,7 +15,7 @@ export interface Layout<Fields> {
   readonly fields?: Fields;
 }
 
-/** The layouts of one direction, by scope and then by kind. */
+/** Map from scope to record kind to layout, for the records that travel in one direction of a channel. */
 export type Protocol = Readonly<Record<string, Readonly<Record<string, Layout<unknown>>>>>;
 
 type Integers<Name extends string> = Readonly<Record<Name, number>>;
@@ -68,7 +69,7 @@ interface AnyRecord {
 const noBytes = new Uint8Array(0);
 const noArguments: readonly number[] = [];
 
-/** Encodes and decodes the records of one direction. */
+/** Encodes and decodes the records that travel in one direction between the main thread and an I/O thread. */
 export class RecordCodec<Table extends Protocol> {
   readonly #byCode = new Map<number, Entry>();
   readonly #byName = new Map<string, Map<string, Entry>>();

@@ -5,7 +5,10 @@
 import { assert } from "../../../lib/assert.ts";
 import { copyBytes } from "./payloads.ts";
 
-/** Positions of the control words at the start of the memory. Each thread writes its position to a cache line of its own. */
+/**
+ * Indexes of the control words at the start of the shared memory. The read and write positions are on separate cache lines,
+ * because different threads update them.
+ */
 const writtenWord = 0;
 const readWord = 16;
 const readerWaitsWord = 32;
@@ -14,7 +17,7 @@ const controlWords = 48;
 
 /** Size of a record's header. Records begin at multiples of this size, so that a header always fits before the end of the ring. */
 const headerBytes = 32;
-/** Positions of the words in a header, after the code. */
+/** Indexes of the 32-bit words in a record header. Word 0 holds the record's code. */
 const idWord = 1;
 const sizeWord = 2;
 const argumentWord = 3;
@@ -25,7 +28,7 @@ const paddingCode = -1;
 /** The number of integer arguments that fit into a record's header. */
 export const argumentCountMax = 3;
 
-/** A record as it is stored. `record-codec.ts` gives its fields their names and types. */
+/** A record in the untyped form in which the ring stores it. `record-codec.ts` maps its fields to names and types. */
 export interface RingRecord {
   /** The numeric code of the record's kind. Never negative. */
   readonly code: number;
@@ -35,7 +38,7 @@ export interface RingRecord {
   readonly args: readonly number[];
 }
 
-/** One thread's view of a ring. */
+/** One thread's handle on a ring buffer of records in shared memory. */
 export class Ring {
   readonly #control: Int32Array;
   readonly #words: Int32Array;
@@ -66,7 +69,10 @@ export class Ring {
     return (Atomics.load(this.#control, writtenWord) - Atomics.load(this.#control, readWord)) | 0;
   }
 
-  /** Appends a copy of a record. If there is no room, returns false, and the reader's next `wakesWriter` returns true. */
+  /**
+   * Appends a copy of a record and returns true. If there is no room, returns false and marks the writer as waiting, so that the
+   * reader's next `wakesWriter` returns true.
+   */
   write({ code, id, payload, args }: RingRecord): boolean {
     assert(payload.length <= this.payloadBytesMax, "a record is too large for its ring");
     const position = this.#control[writtenWord]!;
@@ -76,7 +82,7 @@ export class Ring {
 
     if (!this.#hasRoom(paddingBytes + sizeBytes)) {
       Atomics.store(this.#control, writerWaitsWord, 1);
-      // The reader may have made room before it could see the flag.
+      // Check again, because the reader may have made room before it could see the flag.
       if (!this.#hasRoom(paddingBytes + sizeBytes)) return false;
     }
 
@@ -111,16 +117,16 @@ export class Ring {
     if (this.usedBytes > 0) return false;
 
     Atomics.store(this.#control, readerWaitsWord, 1);
-    // The writer may have written before it could see the flag.
+    // Check again, because the writer may have written before it could see the flag.
     return this.usedBytes === 0;
   }
 
-  /** For the writer, after writing: returns whether it must notify the reader. */
+  /** Returns whether the reader is waiting and must be notified. The writer calls this after writing. */
   wakesReader(): boolean {
     return Atomics.exchange(this.#control, readerWaitsWord, 0) === 1;
   }
 
-  /** For the reader, after reading: returns whether it must notify the writer. */
+  /** Returns whether the writer is waiting for room and must be notified. The reader calls this after reading. */
   wakesWriter(): boolean {
     return Atomics.exchange(this.#control, writerWaitsWord, 0) === 1;
   }

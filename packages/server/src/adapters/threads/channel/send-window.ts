@@ -2,12 +2,12 @@
 import { assert } from "../../../lib/assert.ts";
 import type { Channel } from "./channel.ts";
 
-/** Bounds the bytes that one sender has sent and that are not confirmed yet. */
+/** Limits the number of bytes that one sender has sent and that the receiver has not yet confirmed. */
 export class SendWindow<Outgoing> {
   readonly #channel: Pick<Channel<never, Outgoing>, "send" | "isCongested">;
   readonly #confirm: Outgoing;
   #sizeBytes: number;
-  /** For each request for confirmation that awaits its response, the bytes that were sent before it. */
+  /** For each unanswered confirmation request, the total number of bytes that had been sent before it. */
   readonly #asked: number[] = [];
   #sentBytes = 0;
   #confirmedBytes = 0;
@@ -22,7 +22,10 @@ export class SendWindow<Outgoing> {
     this.#sizeBytes = sizeBytes;
   }
 
-  /** Counts bytes that were just sent. Returns false on backpressure: wait until `onConfirmed` returns true. */
+  /**
+   * Counts bytes that were just sent. Returns false on backpressure, in which case the sender must wait until `onConfirmed`
+   * returns true.
+   */
   spend(sizeBytes: number, newSizeBytes = this.#sizeBytes): boolean {
     this.#sizeBytes = newSizeBytes;
     this.#sentBytes += sizeBytes;

@@ -33,7 +33,7 @@ export interface ThreadedListener {
   readonly plainTargets?: HttpTargets | undefined;
 }
 
-/** The server behind a thread: its handlers, and callbacks for the thread's events. */
+/** The server that an I/O thread works for: its request handlers, and callbacks for the thread's events. */
 export interface ThreadHost extends RequestHandlers {
   readonly log: Logger;
   /** Tracks the connections that can be moved between threads. Undefined if connections are never moved. */
@@ -53,7 +53,10 @@ interface KnownListener {
   isClosed: boolean;
 }
 
-/** A connection from its transfer to its end. After the handshake, either `http1` or `http2` is set. */
+/**
+ * The state of a connection, from its transfer to the I/O thread until it closes. After the handshake, either `http1` or `http2`
+ * is set.
+ */
 interface Connection {
   readonly known: KnownListener;
   readonly onClosed: () => void;
@@ -181,7 +184,7 @@ export class IoThread {
     });
   }
 
-  /** Ends the thread, and with it its connections and calls. Idempotent. */
+  /** Terminates the thread, which closes its connections and cancels its calls. Idempotent. */
   close(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
@@ -197,8 +200,8 @@ export class IoThread {
   }
 
   /**
-   * Sends the listener's settings and current certificates to the thread, unless it has them. Only the main thread reads the files,
-   * so all threads use the same certificates.
+   * Sends the listener's settings and current certificates to the thread, unless it already has them. Only the main thread reads
+   * the certificate files, so all threads use the same certificates.
    */
   #announce(listener: ThreadedListener): KnownListener {
     const context = listener.tls?.current();

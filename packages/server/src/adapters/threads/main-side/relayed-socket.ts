@@ -1,4 +1,7 @@
-/** An HTTP/1.1 connection of an I/O thread, as a stream on the main thread. The HTTP/1.1 server takes it in place of a socket. */
+/**
+ * Presents an HTTP/1.1 connection of an I/O thread as a stream on the main thread. The HTTP/1.1 server uses the stream in place of
+ * a socket.
+ */
 import { Duplex } from "node:stream";
 import type { PeerInfo } from "@etcd-ts/wire";
 import { kept } from "../channel/payloads.ts";

@@ -1,11 +1,11 @@
-/** An HTTP/2 exchange of an I/O thread, as its handler on the main thread sees it. */
+/** The main thread's proxy for a non-gRPC HTTP/2 request that an I/O thread serves. */
 import { GrpcCode, type HttpExchange, type HttpHead, type OutgoingField, type PeerInfo } from "@etcd-ts/wire";
 import type { ToThread } from "../protocol.ts";
 import { RemoteRequest, type RequestOwner } from "./remote-request.ts";
 
 const noBytes = new Uint8Array(0);
 
-/** A complete HTTP request. The exchange keeps its body. */
+/** A complete HTTP request. `RemoteExchange` retains `body` without copying it. */
 export interface ExchangeRequest {
   readonly id: number;
   readonly peer: PeerInfo;
@@ -13,7 +13,7 @@ export interface ExchangeRequest {
   readonly body: Uint8Array | "too large";
 }
 
-/** An HTTP/2 request other than gRPC whose connection is on an I/O thread. */
+/** The main thread's proxy for a non-gRPC HTTP/2 request whose connection is on an I/O thread. */
 export class RemoteExchange extends RemoteRequest implements HttpExchange {
   readonly head: HttpHead;
   readonly body: Uint8Array | "too large";

@@ -1,6 +1,6 @@
 /**
- * The base classes of the calls and exchanges of an I/O thread, as their handlers on the main thread see them. Their methods send records,
- * which `thread-side/forwarded-calls.ts` applies to the real call.
+ * Base classes for the main thread's proxies of the gRPC calls and HTTP requests that an I/O thread serves. Their methods send
+ * records, which `thread-side/forwarded-calls.ts` applies to the real call.
  */
 import type { EncodeMessage, GrpcStatus, HandledCall, Metadata, PeerInfo, WireObserver } from "@etcd-ts/wire";
 import { assert } from "../../../lib/assert.ts";
@@ -9,7 +9,10 @@ import type { MainChannel, SentStatus, ToMain, ToThread } from "../protocol.ts";
 
 /** Default send window of a request: the maximum bytes that a handler may send before the I/O thread confirms them. */
 const streamWindowBytes = 128 * 1024;
-/** The total send window of a thread's requests, and each request's minimum share. It bounds buffering for clients that do not read. */
+/**
+ * Total size of the send windows of all requests on one I/O thread, and each request's minimum share. The total bounds what is
+ * buffered for clients that do not read.
+ */
 const sharedWindow = { bytes: 4 * 1024 * 1024, bytesEachMin: 16 * 1024 } as const;
 /** A reusable buffer in which a message is encoded before it is copied into the ring. */
 const scratch = new Uint8Array(1024 * 1024);
@@ -22,7 +25,10 @@ export interface RequestOwner {
   readonly requests: Map<number, RemoteRequest>;
 }
 
-/** The common part of calls and exchanges: cancellation and backpressure. All methods are no-ops once the request has ended. */
+/**
+ * Base class for the main thread's proxies of gRPC calls and HTTP requests. It implements cancellation and backpressure. All
+ * methods are no-ops once the request has ended.
+ */
 export abstract class RemoteRequest {
   readonly peer: PeerInfo;
   cancelled = false;
@@ -153,7 +159,7 @@ export abstract class RemoteCall extends RemoteRequest implements HandledCall {
   }
 }
 
-/** Returns a status in the form that records carry. */
+/** Converts a gRPC status to the JSON form in which it is sent to an I/O thread. */
 export function sentStatusOf({ code, message, metadata }: GrpcStatus): SentStatus {
   return { code, message, metadata: metadata && [...metadata.entries()] };
 }

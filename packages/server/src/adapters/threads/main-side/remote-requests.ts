@@ -1,4 +1,4 @@
-/** On the main thread: turns the records of one I/O thread's requests into calls of the server's handlers. */
+/** Runs on the main thread. Turns the request records from one I/O thread into calls of the server's handlers. */
 import {
   GrpcCode,
   type HttpHead,
@@ -38,7 +38,7 @@ export interface Http2State {
 
 type Arrival<Kind extends ToMain<"arrival">["kind"]> = Extract<ToMain<"arrival">, { kind: Kind }>;
 
-/** The requests in flight on one I/O thread. */
+/** On the main thread, tracks the in-flight requests of one I/O thread. */
 export class RemoteRequests implements RequestOwner {
   readonly channel: MainChannel;
   readonly observer: WireObserver;

@@ -1,4 +1,4 @@
-/** A unary call of an I/O thread, as its handler on the main thread sees it. */
+/** The main thread's proxy for a unary call that an I/O thread serves. Handlers use it in place of the real call. */
 import {
   type EncodeMessage,
   GrpcCode,
@@ -13,10 +13,16 @@ import { keptRequest } from "../channel/payloads.ts";
 import { kvsFailed, type ToMain } from "../protocol.ts";
 import { type CallHead, RemoteCall, type RequestOwner, sentStatusOf } from "./remote-request.ts";
 
-/** The send window of a response that is sent with `replyInPieces`. It may buffer as much as a response that is sent whole. */
+/**
+ * Size in bytes of the send window for a response that is sent with `replyInPieces`. Such a response may buffer as much as one
+ * that is sent whole.
+ */
 const piecesWindowBytes = 1024 * 1024;
 
-/** A unary call whose connection is on an I/O thread. That thread can also collect the key-values of its response. */
+/**
+ * The main thread's proxy for a unary call whose connection is on an I/O thread. That thread can also collect the key-values of
+ * the response.
+ */
 export class RemoteUnaryCall extends RemoteCall implements UnaryCall, MaybeThreaded, RemoteKvs {
   readonly message: Uint8Array;
   observedAs: string | undefined = undefined;

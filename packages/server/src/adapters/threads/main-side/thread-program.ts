@@ -59,7 +59,10 @@ export function loadThreadProgram(): StartThread {
   return (data) => new Worker(bootstrap, { ...workerOptions, eval: true, workerData: { data, program } });
 }
 
-/** Returns whether Node can transfer sockets to threads. If it can, it rejects an unconnected socket for its state, not for its type. */
+/**
+ * Returns whether Node can transfer sockets to threads. The probe posts an unconnected socket: a Node version that supports
+ * transfers rejects it because of its state, and other versions because of its type.
+ */
 export function canTransferSockets(): boolean {
   const socket = new Socket();
   const { port1 } = new MessageChannel();
@@ -82,8 +85,8 @@ function sharedCopyOf(content: Buffer): SharedArrayBuffer {
 }
 
 /**
- * Returns a path of the checksum addon that this thread has loaded; undefined if it uses none. On Linux, the path stays valid when the
- * file is removed, as in `os/native-libraries.ts`.
+ * Returns a path to the native CRC32 addon that this thread has loaded, or undefined if it uses none. On Linux, the path refers to
+ * an open descriptor, so it stays valid if the file is removed (see `os/native-libraries.ts`).
  */
 function retainChecksumAddon(): string | undefined {
   const require = createRequire(import.meta.url);

@@ -1,28 +1,38 @@
 /**
  * Measures the gRPC traffic of clients, in total and by connection, and moves clients between threads.
  *
- * A socket that has been read from cannot change threads. So the member sends GOAWAY, the client opens a new connection for its next calls,
- * and that one goes to an active thread. The old connection has no deadline: its calls, watches and lease streams continue until the client
- * ends them. A client is moved only if it is known to reconnect without failing a call.
+ * A socket that has been read from cannot change threads. To move a client, the member therefore sends GOAWAY. The client opens a
+ * new connection for its next calls, and the new connection goes to an active thread. The old connection has no deadline: its
+ * calls, watches and lease streams continue until the client ends them. A client is moved only if it is known to reconnect without
+ * failing a call.
  */
 import type { HandledCall, PeerInfo, WireObserver } from "@etcd-ts/wire";
 import type { Clock } from "../../../ports/index.ts";
 
-/** The weight of a call, in addition to its size. A call costs about as much as encrypting and sending this many bytes. */
+/**
+ * Fixed weight of a call, in bytes, which is added to the call's size. Handling a call costs about as much as encrypting and
+ * sending this many bytes.
+ */
 const callBytes = 16 * 1024;
-/** Minimum remaining validity of a connection's certificates for its client to be moved. The client's clock may be ahead. */
+/**
+ * Minimum time for which a connection's certificates must remain valid for its client to be moved. The margin allows for a client
+ * whose clock is ahead.
+ */
 const expiryMarginMs = 10 * 60_000;
-/** Minimum grpc-go 1.x version whose clients are moved. etcd 3.4's client uses it, and it retries calls that race with a GOAWAY. */
+/**
+ * Minimum minor version of grpc-go 1.x for a client to be moved. This is the version that etcd 3.4's client uses, and it retries
+ * calls that race with a GOAWAY.
+ */
 const grpcGoMinorMin = 23;
 
 /** An HTTP/2 connection over TCP. */
 export interface ClientConnection {
   readonly peer: PeerInfo;
-  /** The I/O thread that serves it; undefined for the main thread. */
+  /** The I/O thread that serves the connection, or undefined if the main thread does. */
   readonly thread: object | undefined;
-  /** The wall time at which the first of its certificates expires; undefined without TLS. */
+  /** The earliest expiry of the connection's certificates, as wall-clock time. Undefined without TLS. */
   readonly expiresMs: number | undefined;
-  /** Returns the certificates of its listener, as an object that is replaced when their files change. */
+  /** The TLS settings of the connection's listener. `current` returns an object that is replaced when the certificate files change. */
   readonly tls: { current(): object } | undefined;
   goAway(): void;
 }
@@ -31,7 +41,10 @@ export interface ClientConnection {
 export interface TrafficSample {
   readonly messageCount: number;
   readonly sizeBytes: number;
-  /** The connections that completed unary calls, busiest first. A move does not affect streams, so those do not count. */
+  /**
+   * The connections that completed unary calls, busiest first. Streams are not counted, because they stay on the old connection
+   * when a client is moved.
+   */
   readonly busiest: readonly ClientConnection[];
 }
 
@@ -39,11 +52,11 @@ export interface TrafficSample {
 interface Tracked {
   readonly connection: ClientConnection;
   readonly tlsAtOpening: object | undefined;
-  /** Undefined until a call has ended. */
+  /** The client's `user-agent` metadata. Undefined until the first call on the connection has ended. */
   userAgent: string | undefined;
 }
 
-/** The traffic and the movable connections of one server. */
+/** Measures the client traffic of one server, and tracks which connections can be moved to another thread. */
 export class ClientTraffic {
   readonly #clock: Pick<Clock, "wallMs">;
   readonly #tracked = new Map<PeerInfo, Tracked>();
@@ -110,7 +123,7 @@ export class ClientTraffic {
     return tls?.current() === tracked.tlsAtOpening && this.#clock.wallMs() + expiryMarginMs < expiresMs;
   }
 
-  /** Asks a client for which `canMove` holds to make its next calls on a new connection. */
+  /** Sends GOAWAY, so that the client makes its next calls on a new connection. Call this only if `canMove` returns true. */
   move(connection: ClientConnection): void {
     this.remove(connection.peer);
     connection.goAway();

@@ -1,4 +1,4 @@
-/** Finds out how long the certificates of a connection stay valid. After they expire it stays open, but its client cannot reconnect. */
+/** Finds out when the certificates of a connection expire. The connection stays open after that, but its client cannot reconnect. */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 

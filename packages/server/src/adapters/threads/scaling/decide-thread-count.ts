@@ -1,20 +1,24 @@
 /**
- * The pure decision of `--io-threads auto`: how many threads the recent load needs. Threads start after a few seconds of load and retire
- * after a minute without it, and the thresholds are far apart, so that a steady load never makes the number oscillate.
+ * A pure function that decides how many I/O threads the recent load needs, for `--io-threads auto`. Threads start after a few
+ * seconds of load, and retire after a minute without load. The two thresholds are far apart, so that a steady load never makes the
+ * number oscillate.
  */
 
-/** The load during about one second. A share is the part of that time for which an event loop was active, from 0 to 1. */
+/**
+ * The load during about one second. Each `…Share` field is an event loop utilization: the fraction of that time, from 0 to 1, for
+ * which a loop was active.
+ */
 export interface LoadSample {
   readonly mainShare: number;
-  /** The sum of the shares of the active I/O threads. */
+  /** The sum of the event loop utilizations of the active I/O threads. */
   readonly threadsShare: number;
-  /** gRPC responses and stream messages that were sent to clients. */
+  /** Number of gRPC responses and stream messages sent to clients per second. */
   readonly messagesPerSecond: number;
-  /** Bytes of gRPC connections, in both directions. */
+  /** Number of bytes per second on gRPC connections, sent and received together. */
   readonly bytesPerSecond: number;
 }
 
-/** The inputs of the decision. */
+/** The inputs of `decideThreadCount`: recent load samples, and the current and maximum number of threads. */
 export interface ThreadLoad {
   /** The samples since the number of threads last changed, oldest first. */
   readonly samples: readonly LoadSample[];
@@ -28,14 +32,20 @@ export const samplesTo = { grow: 3, shrink: 60 } as const;
 
 /** The number of threads to start first. A single thread would only become the bottleneck in place of the main thread. */
 const firstCount = 2;
-/** Event loop utilization from which a thread counts as overloaded. */
+/** Event loop utilization at or above which a thread counts as overloaded. */
 const busyShare = 0.7;
-/** Event loop utilization that the remaining threads must stay below for other threads to be retired. */
+/** Event loop utilization threshold for retiring threads. Threads are retired only if those that remain would stay below it. */
 const relaxedShare = 0.35;
-/** Minimum rates that count as heavy traffic; one of them must be reached. Load with less traffic has causes that threads do not fix. */
+/**
+ * Minimum rates that count as heavy traffic; reaching either one is enough. If a thread is busy with less traffic than this, the
+ * cause is something that more threads would not fix.
+ */
 const trafficMin = { messagesPerSecond: 1000, bytesPerSecond: 4 * 1024 * 1024 } as const;
 
-/** Returns the number of threads that should be active. It doubles or halves, and is never 1 unless `countMax` is. */
+/**
+ * Returns the number of threads that should be active. The number changes by doubling or halving, and is never 1 unless `countMax`
+ * is 1.
+ */
 export function decideThreadCount({ samples, count, countMax }: ThreadLoad): number {
   const lastAll = (length: number, holds: (sample: LoadSample) => boolean) =>
     samples.length >= length && samples.slice(-length).every(holds);

@@ -23,7 +23,7 @@ test("the auto thread limit is half the cores, at most 8, and 0 on a small machi
   assert.equal(warnings.length, canTransferSockets() ? 0 : 1);
 });
 
-test("the auto limit allows no I/O threads under a low limit on open files", () => {
+test("with --io-threads auto, no I/O threads are allowed if the open file limit is low", () => {
   const limitAt = (descriptors: number) =>
     ioThreadLimit("auto", { memoryBytes: 2 ** 34, log: silentLogger, cores: 8, descriptors });
 

@@ -1,14 +1,17 @@
-/** The most I/O threads that a process may run, from `--io-threads`, its resources and its release of Node. */
+/** Computes the maximum number of I/O threads from `--io-threads`, the resources of the process, and the Node version. */
 import { availableParallelism } from "node:os";
 import type { Logger } from "../../../ports/index.ts";
 import { descriptorLimit } from "../../net/connection-limit.ts";
 import { containerCores } from "../../os/container-limits.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 
-/** Minimum resources for `auto` to start any threads. Descriptors count because each event loop takes some from the reserve for files. */
+/**
+ * Minimum resources for `--io-threads auto` to start any threads. File descriptors matter because each thread's event loop takes
+ * some of those reserved for files.
+ */
 const autoFrom = { cores: 4, memoryBytes: 1024 ** 3, descriptors: 1024 } as const;
 const autoCountMax = 8;
-/** Bytes of the memory limit that `auto` requires per thread. A thread uses about a tenth of this amount. */
+/** Number of bytes of the memory limit that `--io-threads auto` requires per thread. A thread uses about a tenth of this amount. */
 const limitBytesEach = 512 * 1024 ** 2;
 
 /** The resources of a process. `cores` and `descriptors` default to those of the current process. */
@@ -28,7 +31,7 @@ export function ioThreadLimit(wanted: number | "auto", { log, ...resources }: Re
   return 0;
 }
 
-/** Returns the cores that this process may use, within its CPU affinity and its cgroup's quota. */
+/** Returns the number of cores that this process may use, given its CPU affinity and its cgroup's quota. */
 export function usableCores(): number {
   return Math.min(availableParallelism(), containerCores());
 }

@@ -213,7 +213,7 @@ testBoth("a TLS client moves to or from an I/O thread only if its certificates a
   }
 });
 
-test("after a thread has failed to start, the main thread serves, and the next attempt waits a minute", async (context) => {
+test("after an I/O thread fails to start, the main thread serves clients, and the next attempt to start threads waits a minute", async (context) => {
   let attempts = 0;
   const failOnce: StartThread = (data) => {
     if (attempts++ === 0) throw new Error("EAGAIN");

@@ -8,14 +8,17 @@ import type { ClientConnection, ClientTraffic, TrafficSample } from "./client-tr
 import { decideThreadCount, isMainOverloaded, type LoadSample, samplesTo } from "./decide-thread-count.ts";
 
 const sampleMs = 1000;
-/** The time for which no thread starts after one has failed, or could not start. */
+/** Time for which no new I/O thread is started after one has crashed or failed to start. */
 const backoffMs = 60_000;
 /** Maximum number of clients that are moved per sample. It bounds the TLS handshakes that their reconnections cause. */
 const movesPerSampleMax = 64;
-/** Minimum free file descriptors to start threads or move clients: enough for eight event loops, the moves and the member's files. */
+/**
+ * Minimum number of free file descriptors required to start threads or move clients. It covers eight event loops, the new
+ * connections of moved clients, and the member's files.
+ */
 const freeDescriptorsMin = 192;
 
-/** The threads to scale, and the sources of the load. */
+/** The dependencies of a `ThreadScaler`: the threads to scale, and the sources of load measurements. */
 export interface ThreadScalerParts {
   readonly threads: IoThreads;
   readonly countMax: number;
@@ -24,7 +27,7 @@ export interface ThreadScalerParts {
   readonly log: Logger;
   /** Returns the number of client connections that the connection limit still admits. */
   freeConnections(): number;
-  /** Returns the total time for which long reads were throttled. It counts as load, because threads would shorten it. */
+  /** Returns the total time for which long reads were throttled. This time counts as load, because I/O threads would reduce it. */
   throttledMs(): number;
   /** Returns the total time for which the main thread has been active. Default: that of this thread's event loop. */
   readonly mainActiveMs?: () => number;
@@ -32,7 +35,7 @@ export interface ThreadScalerParts {
   readonly freeDescriptors?: () => number;
 }
 
-/** The cumulative times at the end of a sample. */
+/** The clock reading and the cumulative active times of the main thread and each I/O thread, at the end of a sample. */
 interface Times {
   readonly nowMs: number;
   readonly mainMs: number;
@@ -50,7 +53,7 @@ export class ThreadScaler {
   #count = 0;
   #backoffEndMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
-  /** The threads that were active before the last growth, until some of their clients have been asked to move. */
+  /** The threads that were active before more were last started. Cleared once some of their clients have been asked to move. */
   #overloaded: readonly IoThread[] = [];
 
   constructor(parts: ThreadScalerParts) {
@@ -89,7 +92,7 @@ export class ThreadScaler {
     const now = this.#readTimes();
     this.#times = now;
 
-    // A thread counts from its first whole sample on.
+    // A thread's active time counts only if the thread has existed for the whole sampling interval.
     let threadsMs = 0;
     for (const [thread, activeMs] of now.threadMs) threadsMs += activeMs - (before.threadMs.get(thread) ?? activeMs);
 
@@ -158,7 +161,7 @@ export class ThreadScaler {
     if (moved.length > 0) log.info("asked clients to reconnect, to move them between threads", { count: moved.length });
   }
 
-  /** Returns the connections that would be better off on another thread, the most urgent first. */
+  /** Returns the connections that should be moved to another thread, the most urgent first. */
   #clientsToMove(sample: LoadSample, busiest: readonly ClientConnection[]): ClientConnection[] {
     const { threads, traffic } = this.#parts;
     const busiestOf = (thread: IoThread | undefined) => busiest.filter((one) => one.thread === thread);

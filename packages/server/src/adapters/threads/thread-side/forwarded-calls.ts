@@ -1,6 +1,6 @@
 /**
- * On an I/O thread: the calls and exchanges whose handlers run on the main thread. Each applies the records of its handler to the real
- * call. `main-side/remote-*.ts` is the other side.
+ * Runs on an I/O thread. Represents the gRPC calls and HTTP requests whose handlers run on the main thread. Each object applies
+ * the records that its handler sends to the real call. `main-side/remote-*.ts` is the other side.
  */
 import {
   BufferPool,
@@ -19,7 +19,10 @@ import { ThreadKvs, type ThreadReads } from "./thread-kvs.ts";
 
 const pieceCopies = new BufferPool(2 * 1024 * 1024);
 
-/** The common part of calls and exchanges: it passes the client's backpressure on to the handler. */
+/**
+ * Base class for the gRPC calls and HTTP requests that an I/O thread forwards to the main thread. It passes the client's
+ * backpressure on to the handler.
+ */
 export abstract class Forwarded {
   readonly id: number;
   /** Whether the handler has ended the request, and so need not be notified of a cancellation. */
@@ -34,7 +37,7 @@ export abstract class Forwarded {
     this.id = id;
   }
 
-  /** Handles a `confirm` record: responds with `confirmed` now, or when the client's backpressure ends. */
+  /** Handles a `confirm` record. Responds with `confirmed` immediately or, if the client applies backpressure, when that ends. */
   onConfirm(): void {
     this.#owedCount++;
     this.noteRoom(!this.#isBlocked);
@@ -52,11 +55,14 @@ export abstract class Forwarded {
 
 /** A unary call that waits for its handler. */
 export class ForwardedUnary extends Forwarded {
-  /** The bytes in `#waiting`, which the gRPC server does not count. */
+  /** Total size in bytes of the pieces in `#waiting`. The gRPC server does not count these bytes. */
   waitingBytes = 0;
   readonly #call: UnaryCall;
   readonly #reads: ThreadReads;
-  /** Iterators over the unwritten response pieces. They use pooled memory; the call's own queue would allocate per piece. */
+  /**
+   * Iterators over the response pieces that have not been written yet. They wait here in pooled memory, because the call's own
+   * queue would allocate memory for each piece.
+   */
   readonly #waiting: Iterator<Uint8Array>[] = [];
   #trailers: Metadata | undefined;
   #pieces: ReplyPieces | undefined;
@@ -160,7 +166,7 @@ function* yieldAndRecycle(memory: Uint8Array, sizeBytes: number): Generator<Uint
   pieceCopies.give(memory);
 }
 
-/** A streaming call whose messages go to its handler. */
+/** A streaming call on an I/O thread, whose messages are forwarded to its handler on the main thread. */
 export class ForwardedStream extends Forwarded {
   readonly #call: StreamCall;
 
@@ -198,7 +204,7 @@ export class ForwardedStream extends Forwarded {
   }
 }
 
-/** An HTTP/2 exchange that waits for its handler. */
+/** On an I/O thread, a non-gRPC HTTP/2 request that waits for its handler on the main thread. */
 export class ForwardedExchange extends Forwarded {
   readonly #exchange: HttpExchange;
 

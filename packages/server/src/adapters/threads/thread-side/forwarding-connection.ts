@@ -3,12 +3,15 @@ import type { ByteListener, ByteStream, Metadata, PeerInfo } from "@etcd-ts/wire
 import { SendWindow } from "../channel/send-window.ts";
 import type { ThreadChannel, ToMain } from "../protocol.ts";
 
-/** Maximum bytes of one connection that may wait for the main thread before reading pauses, so that it cannot delay other connections. */
+/**
+ * Maximum number of bytes from one connection that may wait for the main thread before reading pauses. This keeps one connection
+ * from delaying the others.
+ */
 const windowBytes = 512 * 1024;
 /** Number of bytes that each forwarded record counts toward `windowBytes`, in addition to its size. */
 const requestBytes = 1024;
 
-/** An HTTP/2 connection, which stops reading while the main thread is behind. */
+/** An HTTP/2 connection on an I/O thread. It stops reading from the socket while the main thread lags behind in handling its records. */
 export class ForwardingConnection implements ByteStream {
   readonly id: number;
   readonly peer: PeerInfo;

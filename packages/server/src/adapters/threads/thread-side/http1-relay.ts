@@ -8,7 +8,7 @@ import type { ThreadChannel, ToMain, ToThread } from "../protocol.ts";
 /** Maximum number of received bytes that may wait for the main thread's HTTP server before the socket is paused. */
 const windowBytes = 128 * 1024;
 
-/** The connection of a relay. `stream` reads from `socket`. */
+/** The connection that an `Http1Relay` relays. `stream` reads from `socket`. */
 export interface RelayedConnection {
   readonly id: number;
   readonly socket: Socket;

@@ -9,7 +9,7 @@ import { kvsFailed, type ThreadChannel, type ToThread } from "../protocol.ts";
 /** Length of a time slice: the maximum time per event loop turn that a thread spends on reading and sending large responses. */
 const sliceMs = 0.25;
 
-/** Work that continues in a later slice. */
+/** Work that can be paused, and resumed in a later time slice. */
 interface Resumable {
   resume(): void;
 }
@@ -40,7 +40,7 @@ export class ThreadReads {
     return true;
   }
 
-  /** Calls `resume` in a later turn. Call it only after `hasTime` has returned false. */
+  /** Queues `work`, so that its `resume` is called in a later event loop turn. Call this only after `hasTime` has returned false. */
   wait(work: Resumable): void {
     this.#waiting.add(work);
   }
@@ -55,7 +55,7 @@ export class ThreadReads {
   };
 }
 
-/** The key-values of one response: the other side of a `RemoteKvs`. */
+/** On an I/O thread, collects the key-values of one response. It is the counterpart of the main thread's `RemoteKvs`. */
 export class ThreadKvs {
   readonly buffer: KvsBuffer;
   readonly #reads: ThreadReads;

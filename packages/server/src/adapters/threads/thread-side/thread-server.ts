@@ -1,4 +1,7 @@
-/** The gRPC server of an I/O thread. It passes each call and HTTP/2 exchange to the main thread, and bounds what its streams buffer. */
+/**
+ * The gRPC server of an I/O thread. It forwards each gRPC call and plain HTTP/2 request to the main thread, and limits how much
+ * its streams buffer.
+ */
 import {
   GrpcCode,
   GrpcServer,
@@ -23,12 +26,15 @@ import { type Forwarded, ForwardedExchange, ForwardedStream, ForwardedUnary } fr
 import type { ForwardingConnection } from "./forwarding-connection.ts";
 import { ThreadReads } from "./thread-kvs.ts";
 
-/** The delay, and the amount of output, after which `#check` reports traffic and enforces the buffer budget, whichever comes first. */
+/**
+ * Thresholds for running `#check`, which reports traffic and enforces the buffer budget. It runs after this delay or this amount
+ * of output, whichever comes first.
+ */
 const checkAfter = { ms: 50, bytes: 8 * 1024 * 1024 } as const;
 const int32Max = 2 ** 31 - 1;
 const noBytes = new Uint8Array(0);
 
-/** The records that are addressed to a call or exchange. */
+/** The records that are addressed to one gRPC call or plain HTTP request. */
 type RequestRecord = ToThread<"request" | "unary" | "kvs" | "stream" | "exchange">;
 
 /** Serves the HTTP/2 connections of one I/O thread. */
@@ -40,11 +46,11 @@ export class ThreadServer {
   readonly #grpc: GrpcServer;
   readonly #reads: ThreadReads;
   readonly #connections = new WeakMap<PeerInfo, ForwardingConnection>();
-  /** The requests for which the main thread may still send records. */
+  /** Map from ID to each request for which the main thread may still send records. */
   readonly #byId = new Map<number, Forwarded>();
-  /** The gRPC calls that the server has not reported as handled. */
+  /** Map from each gRPC call that the server has not yet reported as handled to its `Forwarded` wrapper. */
   readonly #byCall = new Map<object, Forwarded>();
-  /** The unary calls that may buffer pieces outside the gRPC server. */
+  /** The unary calls whose response is sent in pieces, which may be buffered outside the gRPC server. */
   readonly #inPieces = new Set<ForwardedUnary>();
   #lastId = 0;
   #unreported = { receivedBytes: 0, sentBytes: 0 };
@@ -79,7 +85,7 @@ export class ThreadServer {
     }
   }
 
-  /** Serves a connection. Without `bodySizeMax`, it serves only gRPC. */
+  /** Serves an HTTP/2 connection. If `bodySizeMax` is undefined, the connection serves only gRPC and no plain HTTP requests. */
   accept(connection: ForwardingConnection, bodySizeMax: number | undefined): void {
     this.#connections.set(connection.peer, connection);
 
@@ -228,7 +234,10 @@ export class ThreadServer {
     this.#checkLater();
   }
 
-  /** Runs a young-generation collection after enough traffic. V8 would let more garbage accumulate than a small memory limit allows. */
+  /**
+   * Runs a young-generation garbage collection once enough traffic has passed since the last one. V8 by itself would let more
+   * garbage accumulate than a small memory limit allows.
+   */
   #collectIfDue(): void {
     if (this.#uncollectedBytes < this.#settings.budgets.connectionBytes / 4 / this.#shared.threadCount) return;
 
@@ -255,7 +264,10 @@ export class ThreadServer {
     this.#uncheckedBytes = 0;
   }
 
-  /** Applies the rule of `features/limits/memory-guard.ts` to this thread's streams, and returns the number that it has reset. */
+  /**
+   * Resets streams of this thread that buffer too much, by the rule in `features/limits/memory-guard.ts`. Returns the number of
+   * streams that were reset.
+   */
   #shed(): number {
     const { budgets, slot } = this.#settings;
     const shared = this.#shared;
@@ -272,7 +284,7 @@ export class ThreadServer {
     const tightBytes = shareOf(budgets.connectionBytes / (shared.isUnderPressure ? 4 : 1));
     if (heldBytes <= tightBytes) return 0;
 
-    // The gRPC server chooses streams by the size of their queues, so it must get the waiting pieces first.
+    // The gRPC server chooses which streams to reset by the size of their queues, so hand it the waiting pieces first.
     for (const unary of [...this.#inPieces]) unary.resume({ isForced: true });
     return this.#grpc.shed(shareOf(budgets.connectionBytes)) + this.#grpc.shed(tightBytes, { sparesUploads: true });
   }

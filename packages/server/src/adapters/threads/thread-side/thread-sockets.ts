@@ -1,4 +1,7 @@
-/** The sockets of an I/O thread: TLS and protocol detection, then HTTP/2 goes to its `ThreadServer` and HTTP/1.1 is relayed as bytes. */
+/**
+ * Accepts the sockets of an I/O thread, and performs the TLS handshake and protocol detection. HTTP/2 connections go to the
+ * thread's `ThreadServer`, and HTTP/1.1 connections are relayed to the main thread as bytes.
+ */
 import type { Socket } from "node:net";
 import type { ByteStream } from "@etcd-ts/wire";
 import { NodeByteStream } from "@etcd-ts/wire/node";
@@ -29,7 +32,7 @@ export class ThreadSockets {
   /** The router and the current certificates of each listener, by its ID. */
   readonly #routers = new Map<number, ConnectionRouter>();
   readonly #contexts = new Map<number, TlsContext>();
-  /** The IDs of the sockets that are still in their handshake. */
+  /** Map from each socket that is still in its handshake to its connection ID. */
   readonly #arrivals = new Map<Socket, number>();
   readonly #http1 = new Map<number, Http1Relay>();
   readonly #http2 = new Map<number, ForwardingConnection>();

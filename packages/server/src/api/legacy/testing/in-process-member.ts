@@ -1,7 +1,7 @@
 /**
- * A member that applies proposals immediately to its own tree, so that the APIs before v3 can run without a cluster.
- * `sync` expires keys, as a leader would. An added member never starts, so the quorum is lost and proposals fail, as in
- * the responses recorded from Go etcd.
+ * A member that applies proposals immediately to its own tree, so that the APIs before v3 can run without a cluster. `sync`
+ * expires keys, as a leader would. A member that is added never starts, so adding one loses the quorum and later proposals fail,
+ * as in the responses recorded from Go etcd.
  */
 import { etcdError, Request } from "@etcd-ts/proto";
 import type { Clock, FollowerStats } from "../../../ports/index.ts";
@@ -42,7 +42,7 @@ export interface InProcessMemberOptions {
 
 const ownId = 0x8e9e05c52164694dn;
 
-/** A member whose log is applied at once, for tests of the APIs before v3. */
+/** An in-process member for tests of the APIs before v3. It applies each proposal immediately. */
 export class InProcessMember implements V2Member {
   readonly id = ownId;
   readonly clusterId = 0xcdf818194e3a8c32n;
