@@ -30,7 +30,8 @@ await build({
   platform: "node",
   format: "cjs",
   target: "node20",
-  // Names outside the codecs are kept for stack traces. Lines stay short because Node prints the line of an uncaught error.
+  // Identifiers outside the protobuf codecs are not minified, so that stack traces stay readable. Lines stay short because Node prints
+  // the source line of an uncaught error.
   minifyWhitespace: true,
   minifySyntax: true,
   lineLimit: 120,

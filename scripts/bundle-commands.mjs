@@ -1,6 +1,6 @@
-// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which `bin/launch.cjs`
-// loads. Pure JavaScript libraries that any server may load are bundled unchanged, with their licenses beside the bundle. The others
-// are loaded from their installed packages.
+// `node scripts/bundle-commands.mjs FOLDER NAME=FILE…`: bundles each command into one CommonJS file, which `bin/launch.cjs` loads.
+// Pure JavaScript libraries that any server may load are bundled unchanged, and their licenses are written next to the bundle. Other
+// libraries are loaded from their installed packages.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -22,7 +22,10 @@ const followLazyLoads = {
     })),
 };
 
-/** An esbuild plugin that keeps the server's storage code out of `etcdctl`. A second bundle provides it for reading backup archives. */
+/**
+ * An esbuild plugin that keeps the server's storage code out of the `etcdctl` bundle. That code is in a second bundle, which
+ * etcdctl loads to read backup archives.
+ */
 const splitArchiveReader = {
   name: "split-archive-reader",
   setup: ({ onResolve }) =>
@@ -42,7 +45,8 @@ const { metafile } = await build({
   format: "cjs",
   target: "node20",
   logLevel: "warning",
-  // V8 keeps the source in memory, and one non-Latin-1 character in a comment would double its size. Names stay, for stack traces.
+  // Strip comments, because V8 keeps the source in memory, and one non-Latin-1 character would double its size. Identifiers are not
+  // minified, so that stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 160,
   outdir: folder,

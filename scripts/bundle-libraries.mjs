@@ -48,7 +48,10 @@ for (const { path, text } of outputFiles) {
 }
 write(join(folder, "cjs/package.json"), '{ "type": "commonjs", "sideEffects": false }\n');
 
-/** Converts an ES module to CommonJS. `import.meta.url` keeps pointing at the original, because files are located relative to it. */
+/**
+ * Converts an ES module to CommonJS. `import.meta.url` still points to `originalPath`, because the module locates other files
+ * relative to that URL.
+ */
 async function toCommonJs(text, originalPath) {
   const url = `require("node:url").pathToFileURL(require("node:path").join(__dirname, "${originalPath}")).href`;
   const { code } = await transform(text, {

@@ -1,6 +1,6 @@
-// Makes `dist/`, which is what `npm install` gives its users: each command and each entry of `exports` in package.json as one file plus
-// shared chunks, the dashboard's page, and the types. Loading four hundred modules one by one would double the start time. Also makes
-// the client's own package. See docs/adr/0010-one-package.md and docs/adr/0025-client-package.md.
+// Builds `dist/`, which is what `npm install` installs: each command and each entry of `exports` in package.json as one file plus
+// shared chunks, the dashboard's page, and the types. Without bundling, loading four hundred modules one by one would double the start
+// time. Also builds the separate client package. See docs/adr/0010-one-package.md and docs/adr/0025-client-package.md.
 import { spawnSync } from "node:child_process";
 import {
   cpSync,
@@ -54,7 +54,7 @@ export function bundle() {
   replaceFolder(clientBundle, (folder) => {
     runBundler("bundle-client.mjs", folder, { client: libraries.client });
     copyTypes(join(folder, "types"), { client: libraries.client });
-    // The client's types refer to the wire package's types, but its users do not need their doc comments.
+    // The client's types refer to the wire package's types, but users of the client do not need the wire package's doc comments.
     removeComments(join(folder, "types/wire"));
     cpSync(join(root, "LICENSE"), join(folder, "LICENSE"));
   });
@@ -70,7 +70,10 @@ export function bundle() {
   });
 }
 
-/** Fills a new folder and then renames it to `path`, because servers may be starting from the earlier files. */
+/**
+ * Calls `fill` on a new folder, then renames that folder to `path`. `path` is not filled in place, because servers may be starting
+ * from its files.
+ */
 function replaceFolder(path, fill) {
   const fresh = `${path}.${process.pid}`;
   try {
@@ -96,7 +99,7 @@ function modifiedMs(path) {
   return statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 }
 
-/** Runs a bundling script in a process of its own: this module is loaded before esbuild is installed. */
+/** Runs a bundling script in a separate process. This module cannot import esbuild, because it is loaded before esbuild is installed. */
 function runBundler(script, folder, entries) {
   const args = Object.entries(entries).map(([name, path]) => `${name}=${join(packages, path)}.js`);
   const done = spawnSync(process.execPath, [join(root, "scripts", script), folder, ...args], { stdio: "inherit" });
@@ -105,13 +108,14 @@ function runBundler(script, folder, entries) {
 }
 
 /**
- * Copies the declarations that the entries refer to, with workspace names replaced by relative paths. They are marked as CommonJS,
- * which both kinds of module can import under `module: node16`, so `.mts` and `.cts` files share one set of types.
+ * Copies the type declaration files that the entry points refer to, with workspace package names replaced by relative paths. The
+ * files are marked as CommonJS, which both ES modules and CommonJS modules can import under `module: node16`, so `.mts` and `.cts`
+ * files share one set of types.
  */
 function copyTypes(folder, entries) {
   const placeOf = (path) => join(folder, relative(packages, path).replace("/dist/", "/"));
   const done = new Set();
-  // `await using` is newer than the default libraries of compilers.
+  // Reference the library that `await using` needs, because it is newer than the default libraries of users' compilers.
   const reference = '/// <reference lib="esnext.disposable" />\n';
   for (const [name, path] of Object.entries(entries)) {
     copyWithImports(join(packages, `${path}.d.ts`), { placeOf, done });

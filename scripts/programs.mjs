@@ -35,7 +35,7 @@ function script(name) {
   };
 }
 
-/** The programs by kind and name. */
+/** The benchmarks and test suites that scripts/run.mjs can run, by kind and name. */
 export const programs = {
   bench: {
     // [--quick] [--json FILE] [--only LOAD…] [--rounds N] [--seconds N] [--keys N] [--exec BINARY]

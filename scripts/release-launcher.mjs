@@ -1,4 +1,4 @@
-// The commands at the top of the release archive: shell scripts that replace themselves with the archive's Node.
+// Generates the commands in the top folder of the release archive: shell scripts that `exec` the Node binary included in the archive.
 
 /**
  * Returns the shell script that launches `command`, also through a symlink. If the script is copied out of the archive, it runs
@@ -6,10 +6,12 @@
  * release never starts an old release.
  */
 export function launcherOf(command, { build, places, hasLibraries }) {
-  // Unlike the handlers in bin/signals.cjs, these Node options already apply while Node starts.
+  // Use Node options to guard against SIGUSR1 opening the inspector, because unlike the handlers in bin/signals.cjs they already apply
+  // while Node starts.
   const canDisableInspector = process.allowedNodeEnvironmentFlags.has("--disable-sigusr1");
   const options = [canDisableInspector ? "--disable-sigusr1" : "--inspect-publish-uid=stderr"];
-  // Repeats the option from the shell line of bin/etcd, which is bypassed because it would run the `node` on the PATH.
+  // Repeats the option from the shell line at the top of bin/etcd. The launcher bypasses that line, which would run the `node` on the
+  // PATH.
   if (command === "etcd") options.push("--max-semi-space-size=32");
 
   const libraryPath = `  export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$home/runtime/lib"\n`;

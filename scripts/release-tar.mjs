@@ -39,7 +39,7 @@ function headerOf(path, { size, mode }) {
   header.write("ustar\u000000", 257);
   header.write(prefix, 345);
 
-  // The checksum covers the whole header, with spaces in its own field.
+  // The checksum covers the whole header, with the checksum field itself filled with spaces.
   const checksum = header.reduce((sum, byte) => sum + byte, 0);
   header.write(octal(checksum, 6), 148);
   return header;

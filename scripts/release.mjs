@@ -37,7 +37,10 @@ const sums = readdirSync(out).sort().map(checksumLine);
 writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
 process.stdout.write(sums.join(""));
 
-/** Writes an npm package, and returns a folder with its files. It is repacked, because npm keeps modes that depend on the umask. */
+/**
+ * Writes the tarball of an npm package, and returns a folder with its files. The output of `npm pack` is repacked, because it has
+ * file modes that depend on the umask.
+ */
 function writePackage(source, file) {
   const parent = mkdtempSync(join(work, "package-"));
   run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", parent, source]);

@@ -33,7 +33,10 @@ export function install() {
   writeFileSync(stamp, readFileSync(lock));
 }
 
-/** Returns the third-party packages of a lock file as a string, which does not change with this project's own version. */
+/**
+ * Returns the third-party packages of a lock file as one string. Unlike the whole file, that string does not change when this
+ * project's own version does.
+ */
 function lockedDependencies(path) {
   const { packages } = JSON.parse(readFileSync(path, "utf8"));
   return JSON.stringify(Object.entries(packages).filter(([folder]) => folder.includes("node_modules/")));
@@ -54,7 +57,7 @@ export function build() {
 export function describeBuild() {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
 
-  // `git archive` fills in this file. npm installs from GitHub through such an archive, which has no `.git`.
+  // `git archive` writes the commit hash into commit.txt. npm installs from GitHub through such an archive, which has no `.git`.
   const archived = readFileSync(join(root, "scripts/commit.txt"), "utf8").trim();
   if (/^[0-9a-f]+$/.test(archived)) return { version, commit: archived };
 

@@ -1,4 +1,4 @@
-// Sorts test files into kinds. Every file has exactly one, so running each kind once runs each file once.
+// Classifies test files by kind. Every file has exactly one kind, so running each kind once runs each file once.
 import { readFileSync } from "node:fs";
 import { relative, sep } from "node:path";
 import { root, sourceOf } from "./setup.mjs";

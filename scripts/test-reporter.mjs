@@ -64,7 +64,8 @@ class Results {
     const title = `${pathOf(test)}: ${test.name}`;
     this.failed.push(title);
 
-    // Node wraps what a test throws. For a crashed process, the wrapper itself has the exit code and the signal.
+    // Node wraps what a test throws in another error, as its `cause`. If the test process crashed, the outer error itself has the exit
+    // code and the signal.
     const cause = typeof error.cause === "object" ? error.cause : error;
     return `\nFAILED ${title}\n${withSourceLocations(inspect(cause, { depth: 4 })).replace(/^/gm, "  ")}\n\n`;
   }
@@ -110,7 +111,7 @@ export default async function* report(events) {
 
   yield results.summary();
 
-  // Node itself exits with 0 if the only failed tests are marked as to do.
+  // Set the exit code here, because Node itself exits with 0 if the only failed tests are marked as `todo`.
   if (results.failed.length > 0) process.exitCode = 1;
   if (results.skipped.length > 0 && process.env.CI === "true") {
     process.exitCode = 1;

@@ -39,7 +39,10 @@ function parseCommandLine() {
   }
 }
 
-/** Returns the files of the given kinds that match a name. Every name must match, so that a renamed file cannot drop out of CI. */
+/**
+ * Returns the test files of the given kinds whose path contains one of `names`. Every name must match a file, so that a renamed
+ * file cannot silently drop out of CI.
+ */
 function selectFiles(kinds, names) {
   const unknownKind = kinds.find((kind) => !allKinds.includes(kind));
   if (unknownKind !== undefined) refuse(`unknown kind "${unknownKind}": use one of ${allKinds.join(", ")}`);
@@ -67,7 +70,7 @@ function runFiles(files, { verbose }) {
     new URL("test-watchdog.mjs", import.meta.url).href,
     "--test",
     `--test-timeout=${testTimeoutMs}`,
-    // Node's default leaves one core unused: with two, the files would run one by one.
+    // Node's default concurrency leaves one core unused, so on a two-core machine the files would run one by one.
     `--test-concurrency=${availableParallelism()}`,
     ...reporters.flatMap((reporter) => [`--test-reporter=${reporter}`, "--test-reporter-destination=stdout"]),
     ...groupUnitTests(unitTests),

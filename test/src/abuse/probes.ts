@@ -1,7 +1,7 @@
 /**
- * The probes: invalid calls that have a defined error. Each is sent to our server and, if it is installed, the real
- * etcd; gRPC code and text must be equal. `codeOnly` marks texts from Go's libraries (protobuf, gRPC), which clients do
- * not match and which change between releases.
+ * The probes: invalid calls that have a defined error. Each is sent to etcd-ts and, if it is installed, to Go etcd, and both must
+ * return the same gRPC code and message. For a probe with `codeOnly`, the message is not compared: it comes from Go's libraries
+ * (protobuf, gRPC), clients do not depend on it, and it changes between releases.
  */
 import { framed, type RawCall } from "./raw-call.ts";
 

@@ -89,7 +89,7 @@ async function runProbes(server: ServerProcess, options: Comparison): Promise<st
   return complaints;
 }
 
-/** Runs attacks for some time, while a normal client puts and gets. */
+/** Runs random attacks for `seconds`, while a normal client puts and gets keys. Returns the complaints. */
 async function runStorm({ server, random, seconds }: Storm): Promise<string[]> {
   const port = server.ports[0];
   const deadline = performance.now() + seconds * 1_000;
@@ -141,7 +141,10 @@ async function serveHonestly(server: ServerProcess, goesOn: () => boolean): Prom
   }
 }
 
-/** Runs `call`, and retries it if it fails after twice its timeout, which means that the machine was suspended or overloaded. */
+/**
+ * Runs `call`, and runs it again if it fails later than twice its timeout. Such a late failure means that the machine was
+ * suspended or overloaded.
+ */
 async function unlessStopped<T>(call: () => Promise<T>): Promise<T> {
   const begun = performance.now();
   try {
@@ -173,7 +176,10 @@ async function checkUsed(server: ServerProcess, before: number): Promise<string[
   return after - before <= usedGrowthBytesMost ? [] : [`after the storm: ${grown} MiB more memory in use`];
 }
 
-/** Waits until the server's open file descriptors and RSS are back within their margins. Returns a complaint on timeout. */
+/**
+ * Waits until the server's number of open file descriptors and its RSS are back within the allowed margins above `before`. Returns
+ * a complaint on timeout.
+ */
 async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promise<string[]> {
   const deadline = performance.now() + settleMs;
   for (;;) {
@@ -191,11 +197,14 @@ async function checkLeaks(server: ServerProcess, before: ProcessFigures): Promis
   }
 }
 
-/** Runs the storm and checks for leaks. Set `hasCollector` only if the server preloads `collector`, or SIGUSR2 would kill it. */
+/**
+ * Runs the attacks of `runStorm` and checks the server for leaks. Set `hasCollector` only if the server preloads the `collector`
+ * module, because SIGUSR2 would otherwise kill it.
+ */
 async function checkStorm(storm: Storm, { hasCollector }: { hasCollector: boolean }): Promise<void> {
   const { server, seconds } = storm;
 
-  // Run a short warm-up storm first, so that caches and pools reach their full size before anything is compared.
+  // Run the attacks briefly as a warm-up, so that caches and pools reach their full size before resource use is compared.
   expectNoComplaints(await runStorm({ ...storm, seconds: Math.min(3, seconds) }));
   const before = processFigures(server.pid);
   const usedBefore = hasCollector ? await usedBytes(server) : undefined;

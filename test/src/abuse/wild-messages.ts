@@ -1,7 +1,7 @@
 /**
- * Well-framed calls with random content: random protobuf for every method, and extreme values in real fields. Only the
- * server's survival matters, not its response. Calls that are known to crash etcd 3.4.23 are left out, so that the
- * storm can be checked against it.
+ * Generates correctly framed gRPC calls with random content: random protobuf for every method, and extreme values in real fields.
+ * The server only has to survive them; its responses are not checked. Calls that are known to crash etcd 3.4.23 are left out, so
+ * that the same attacks can also be run against that release.
  */
 import type { SeededRandom } from "../harness/index.ts";
 import { framed, type RawCall } from "./raw-call.ts";

@@ -17,8 +17,8 @@ import { type Audience, clientProbes, type Probe, peerProbes, plainDashboardProb
 import { type Listener, makeCertificates, SecuredMember } from "./secured-member.ts";
 
 /**
- * Whether every credential is tested against every dialect.
- * Otherwise only the anonymous client is, and each other credential is tested against one dialect per route.
+ * Whether every credential is tested against every dialect. If false, only the anonymous client is tested against every dialect,
+ * and each other credential is tested against one dialect per route.
  */
 const isFull = process.env["ETCD_TS_FULL_MATRIX"] === "1";
 
@@ -26,7 +26,7 @@ after(endAll);
 const dir = freshDirectory({ after });
 const certificates = await makeCertificates(dir);
 
-/** A credential, and the user that it identifies. */
+/** A credential, and the kind of v3 or v2 user that it identifies. */
 interface Client extends Credential {
   readonly v3Root?: true;
   readonly v3Token?: true;
@@ -77,7 +77,7 @@ function isAllowed(audience: Audience, { state, client }: { state: State; client
 }
 
 function isServed(reply: Reply, audience: Audience): boolean {
-  // The gateway reports a missing login with status 400.
+  // The JSON gateway reports a missing login with status 400.
   return !isRefusal(reply) && !(audience === "v3User" && reply.status === 400);
 }
 

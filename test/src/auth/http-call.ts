@@ -25,7 +25,7 @@ export function basic(name: string, password: string): Credential {
   return { authorization: `Basic ${btoa(`${name}:${password}`)}` };
 }
 
-/** Sends a request such as `GET /version` to `host:port`. Of a chunked response only the first chunk is read. */
+/** Sends a request such as `GET /version` to `host:port`. If the response is chunked, only its first chunk is read. */
 export function httpCall(
   address: string,
   line: string,

@@ -1,4 +1,4 @@
-/** Bootstraps real clusters with `--initial-root-password-file`. */
+/** Tests that bootstrap clusters of real processes with `--initial-root-password-file`. */
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Requests for every row of the route tables, each with its allowed callers. No request changes the permissions for the next. */
+/**
+ * Test requests for every row of the route tables, each with the callers that may make it. No request changes the permissions that
+ * a later request depends on.
+ */
 
 /**
  * The clients that may make a request, stated independently of the server's tables. `keys` and `admin` are the routes

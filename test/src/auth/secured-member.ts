@@ -39,7 +39,10 @@ export interface Listener {
   readonly secure?: string;
 }
 
-/** A running member; `root`, `admin` (who has the role root) and `alice` exist in v3, and authentication is off. */
+/**
+ * A running member on which authentication is still off. It has the v3 users `root`, `alice` and `admin`, and `admin` has the role
+ * root.
+ */
 export class SecuredMember {
   readonly etcd: EtcdProcess;
   readonly listeners: readonly Required<Listener>[];
@@ -86,7 +89,7 @@ export class SecuredMember {
     return member;
   }
 
-  /** The `host:port` of the plain listener of the newest dialect. */
+  /** The `host:port` of the non-TLS listener that serves the newest dialect. */
   get address(): string {
     return this.listeners.at(-1)!.plain;
   }
@@ -110,7 +113,7 @@ export class SecuredMember {
     return { authorization: token };
   }
 
-  /** Adds the v2 users `root` and `bob`, who has no role, and enables v2 authentication. */
+  /** Adds the v2 users `root` and `bob`, and enables v2 authentication. `bob` has no role. */
   async enableV2Auth(): Promise<void> {
     const root = basic("root", "root-v3");
     for (const user of ["root", "bob"])

@@ -1,4 +1,4 @@
-/** Tests real members whose clients and peers have SPIFFE certificates. */
+/** Tests SPIFFE workload identities on real members, whose clients and peers have SPIFFE certificates. */
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

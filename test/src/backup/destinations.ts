@@ -1,4 +1,7 @@
-/** The destinations of the backup suite, a folder and a real S3 server on loopback, each with a switch for outages. */
+/**
+ * The backup destinations that the suite uses: a folder, and a real S3 server on loopback. Each can be stopped and started to
+ * simulate an outage.
+ */
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually, freePorts, Program } from "../harness/index.ts";

@@ -1,6 +1,7 @@
 /**
- * A real kube-apiserver runs on three members with an encrypted backup and a replica. The key is rotated and a restore drill runs
- * while objects are created. Then the primary is destroyed, and the promoted replica must have every object older than its lag.
+ * Failover test with a real kube-apiserver on three members that have an encrypted backup and a replica. While objects are being
+ * created, the backup key is rotated and a trial restore runs. Then the primary is destroyed, and the promoted replica must have
+ * every object that is older than the replication lag.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -75,7 +76,7 @@ export async function runFailover(dir: string): Promise<string> {
   }
 }
 
-/** Creates an object every 100 ms until `stop`, which returns those that were acknowledged. */
+/** Creates a ConfigMap every 100 ms until the returned `stop` is called. `stop` returns the ConfigMaps whose creation was acknowledged. */
 function createObjects(api: ApiServer) {
   const created: { name: string; ackedMs: number }[] = [];
   const state = { isStopped: false };

@@ -36,7 +36,7 @@ export async function runMistakes(dir: string): Promise<string> {
   };
   await write(dataDir, ["a", "b", "c"]);
   await checkErrors({ dir, archive, key });
-  // Debian's etcdctl 3.4 restores snapshot files with Go's code.
+  // Restore the exported snapshot with Debian's etcdctl 3.4, to check that Go's code can read it.
   await snapshot("export", url, join(dir, "snapshot.db"), ...key);
   await promisify(execFile)("etcdctl", [
     "snapshot",

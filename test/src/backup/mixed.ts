@@ -1,10 +1,16 @@
-/** Tests a cluster whose leader runs another etcd binary and cannot back up. The follower with `--backup-url` must archive everything. */
+/**
+ * Tests a cluster whose leader runs another etcd binary, which has no continuous backup. The follower with `--backup-url` must
+ * archive everything.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { ProcessCluster } from "../harness/index.ts";
 import { printed, snapshot } from "./commands.ts";
 
-/** Runs the mixed-cluster scenario in an empty folder, with two of three members staying on `binary`, and returns a one-line summary. */
+/**
+ * Runs the mixed-cluster scenario in an empty folder, and returns a one-line summary. Two of the three members keep running
+ * `binary` throughout.
+ */
 export async function runMixed(dir: string, binary: string): Promise<string> {
   const url = `file://${join(dir, "archive")}`;
   const cluster = new ProcessCluster();

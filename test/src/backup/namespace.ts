@@ -1,6 +1,7 @@
 /**
- * Under a real kube-apiserver, a namespace is deleted and etcd is restored to ten seconds before. The API server keeps running, so
- * the objects come back only if the bumped revision makes its watch caches resync.
+ * Tests a point-in-time restore under a real kube-apiserver: a namespace is deleted, and etcd is restored to its state ten seconds
+ * earlier. The API server keeps running, so the objects come back only if the restore's revision bump makes its watch caches
+ * resync.
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -32,13 +33,14 @@ export async function runNamespace(dir: string): Promise<string> {
     assert.ok(response.status < 300, `${method} ${path}: ${JSON.stringify(response.body)}`);
     return response.body;
   };
-  // `resourceVersion=0` is served from the watch cache.
+  // A list request with `resourceVersion=0` is served from kube-apiserver's watch cache.
   const cached = async () =>
     (await send("GET", `${namespace}/configmaps?resourceVersion=0`)).items.map((item: Message) => item.data.name);
   let etcd = await start("original");
   try {
     await api.start([`http://${etcd.endpoint}`]);
-    // The compactor of a running kube-apiserver panics if this key, which it writes in its first round, disappears.
+    // Wait until kube-apiserver's compactor has written this key in its first round. A running compactor panics if the key later
+    // disappears.
     await printed(etcd.endpoint, "get compact_rev_key --keys-only", /compact_rev_key/);
     await send("POST", "/api/v1/namespaces", { metadata: { name: "shop" } });
     for (const name of names) await send("POST", `${namespace}/configmaps`, { metadata: { name }, data: { name } });

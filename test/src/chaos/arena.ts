@@ -1,7 +1,7 @@
 /**
- * The network in which members run, so that any link between two of them can be cut in one or both directions while
- * clients reach all. `NamespaceArena` has a network namespace per member on one bridge. A cut gives the sender a wrong MAC
- * address for its peer, so packets vanish as with a pulled cable. That arena must run in an enclosing namespace (see
+ * The network in which members run. Any link between two members can be cut in one or both directions, while clients can still
+ * reach every member. `NamespaceArena` has a network namespace per member on one bridge. A cut gives the sender a wrong MAC
+ * address for its peer, so packets vanish as with a pulled cable. `NamespaceArena` must run in an enclosing namespace (see
  * scripts/in-namespaces.mjs), which removes everything on exit.
  */
 import { execFileSync } from "node:child_process";

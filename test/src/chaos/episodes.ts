@@ -181,7 +181,10 @@ export const episodes: ReadonlyMap<string, Episode> = new Map<string, Episode>([
   ["replace all in turn", replaceAll],
 ]);
 
-/** Returns each fault's name `times` times, in random order. Replacing all members comes last, because it changes the whole cluster. */
+/**
+ * Returns each fault's name `times` times, in random order. The fault that replaces all members comes last and only once, because
+ * it changes the whole cluster.
+ */
 export function orderOf(random: SeededRandom, times: number): string[] {
   const last = "replace all in turn";
   const others = [...episodes.keys()].filter((name) => name !== last);

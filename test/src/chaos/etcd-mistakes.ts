@@ -1,12 +1,15 @@
-/** Excludes known bugs of Go etcd from a round. They also occur in pure Go clusters, so they say nothing about etcd-ts. */
+/**
+ * Removes responses that are wrong because of known Go etcd bugs from a round's history. These bugs also occur in pure Go
+ * clusters, so they say nothing about etcd-ts.
+ */
 import type { TxnRequest } from "@etcd-ts/proto";
 import type { AnyCall, Request } from "../sim/index.ts";
 
 /** Returns the request without the options that trigger known Go etcd bugs, or undefined if it must not be sent at all. */
 export function withoutEtcdsMistakes(asked: Request): Request | undefined {
-  // Members of 3.4 list their local leases, which may be stale.
+  // Do not send LeaseLeases, because an etcd 3.4 member lists its local leases, which may be stale.
   if (asked.kind === "leases") return undefined;
-  // etcd 3.7 omits the lease from a keys-only range.
+  // Turn off `keysOnly`, because etcd 3.7 omits the lease from a keys-only range.
   if (asked.kind === "range") asked.request.keysOnly = false;
   if (asked.kind === "txn") tame(asked.request);
   return asked;
@@ -29,8 +32,8 @@ function tame({ success, failure }: TxnRequest): void {
 const forever = 9_223_372_036;
 
 /**
- * Discards a response that etcd is known to get wrong. A new leader reports unlimited TTLs until it has taken over the
- * leases, and an etcd-ts member forwards that response.
+ * Turns a LeaseTimeToLive response with an unlimited TTL into an error, so that the checkers ignore it. A new Go etcd leader
+ * wrongly reports unlimited TTLs until it has taken over the leases, and an etcd-ts member forwards that response.
  */
 export function forgetEtcdsMistake(call: AnyCall): void {
   if (call.kind !== "timeToLive" || call.response?.ttl !== forever) return;

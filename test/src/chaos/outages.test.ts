@@ -6,12 +6,12 @@ const failover = (outageMs: number, more: Partial<Measured> = {}): Measured => {
   return { fault: "SIGKILL", outageMs, stalledMs: 0, splits: 0, limitMs: limits.failoverMs, ...more };
 };
 
-test("tooLong() reports no failover that takes at most two election timeouts", () => {
+test("tooLong() accepts failovers that take at most two election timeouts", () => {
   assert.deepEqual(tooLong([failover(1_200), failover(2_000)]), []);
   assert.deepEqual(tooLong([]), []);
 });
 
-test("one failover may exceed the time limit by up to 25 %, but a second may not, even after a split vote", () => {
+test("tooLong() lets one failover exceed the time limit by up to 25 %, but not two failovers, even after a split vote", () => {
   const others = [failover(1_200), failover(1_200)];
   assert.deepEqual(tooLong([failover(2_500), ...others]), []);
   assert.equal(tooLong([failover(2_501), ...others]).length, 1);

@@ -1,10 +1,10 @@
 /**
- * The limits on write outages. A lost leader is always replaced within two election timeouts: followers notice within
- * one, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
- * capacity, that took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
+ * The limits on write outages. A lost leader is always replaced within two election timeouts: followers notice the loss within one
+ * timeout, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
+ * capacity, failover took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *
- * Time in which this process was stalled does not count, because it cannot measure then. The suite cannot detect that a member is
- * starved of CPU, so at most one outage per round may exceed its limit by a quarter.
+ * Time in which the test process was stalled does not count, because it cannot measure then. The suite cannot detect that a member
+ * is starved of CPU, so it tolerates one outage per round that exceeds its limit by up to a quarter.
  */
 import type { Outage } from "./probe.ts";
 
@@ -12,17 +12,17 @@ import type { Outage } from "./probe.ts";
 export const electionMs = 1_000;
 /** The acceptable outage for each kind of fault. */
 export const limits = {
-  /** The limit when the leader is killed, paused or partitioned. */
+  /** Maximum write outage when the leader is killed, paused or partitioned. */
   failoverMs: 2 * electionMs,
-  /** The limit when the leader can send but not receive. Its heartbeats prevent an election until its connections fill up. */
+  /** Maximum write outage when the leader can send but not receive. Its heartbeats prevent an election until its connections fill up. */
   stepDownMs: 2.5 * electionMs,
-  /** The limit when the leader is shut down or removed, and transfers leadership first. */
+  /** Maximum write outage when the leader is shut down or removed, and transfers leadership first. */
   handoverMs: 1.5 * electionMs,
-  /** The limit when a follower is unavailable, which should not delay writes. */
+  /** Maximum write outage when a follower is unavailable. Losing a follower should not delay writes. */
   followerMs: 0.75 * electionMs,
 } as const;
 
-/** The multiple of its limit that one outage per round may reach. */
+/** Maximum ratio of an outage to its limit that is tolerated for a single outage per round. */
 const heldUpFactor = 1.25;
 
 /** A fault with the outage that it caused. */
@@ -34,7 +34,10 @@ export interface Measured extends Outage {
   readonly splits: number;
 }
 
-/** Returns a complaint for each outage that exceeded its limit. A single outage within `heldUpFactor` of its limit is tolerated. */
+/**
+ * Returns a complaint for each outage that exceeded its limit. If only one outage did, it is tolerated up to `heldUpFactor` times
+ * its limit.
+ */
 export function tooLong(measured: readonly Measured[]): string[] {
   const long = measured.filter((one) => netMs(one) > one.limitMs);
   const [only] = long;

@@ -1,7 +1,7 @@
 /**
- * Measures a write outage. It sends a put every few milliseconds to every member that should be able to serve, without
- * waiting for earlier ones, until one sent after the fault is acknowledged. Stalls of this process are reported
- * separately, because they say nothing about the members.
+ * Measures a write outage. It sends a put every few milliseconds to every member that should be able to serve, without waiting for
+ * earlier puts, until a put sent after the fault is acknowledged. Stalls of this process are reported separately, because they say
+ * nothing about the members.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -21,7 +21,7 @@ export interface Outage {
 
 let puts = 0;
 
-/** Measures the time until a put is acknowledged. Returns undefined if none is within 30 seconds. */
+/** Measures the time until a put is acknowledged. Returns undefined if no put is acknowledged within 30 seconds. */
 export async function probe(recorder: Recorder, seats: () => readonly Seat[]): Promise<Outage | undefined> {
   const begunMs = performance.now();
   let resumedMs: number | undefined;

@@ -66,7 +66,7 @@ export class Seat {
     });
   }
 
-  /** Closes the connection when the member's process has ended. */
+  /** Closes the connection. Call it when the member's process has exited. */
   close(): void {
     this.#isClosed = true;
     this.#client.close();

@@ -21,7 +21,7 @@ const quietMs = 400;
 const complaintsShown = 20;
 const complaintLengthMax = 600;
 
-/** Complaints and measured outages of a round. */
+/** The result of a chaos round: the violations found, the measured outages, and the numbers of calls and revisions. */
 export interface RoundResult {
   readonly complaints: readonly string[];
   readonly measured: readonly Measured[];
@@ -34,7 +34,7 @@ export interface RoundResult {
 export interface RoundParts {
   readonly arena: Arena;
   readonly seed: number;
-  /** The names of the faults to inject; empty means all. */
+  /** The faults to inject, as substrings of their names. An empty list selects all faults. */
   readonly only: readonly string[];
   readonly cast: Cast;
   readonly print: (line: string) => void;
@@ -63,7 +63,7 @@ export async function runRound({ arena, seed, only, cast, print }: RoundParts): 
   }
 }
 
-/** Prints the size of a round's history, and its first complaints. */
+/** Prints the numbers of calls and revisions of a round, and the first of the violations found. */
 export function printResult({ calls, answered, revisions, complaints }: RoundResult, print: RoundParts["print"]): void {
   print(`${calls} calls, ${answered} answered, ${revisions} revisions`);
   for (const text of complaints.slice(0, complaintsShown)) print(`- ${text.slice(0, complaintLengthMax)}`);
@@ -80,7 +80,10 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
   return { complaints, measured, calls: history.calls.length, answered, revisions: latest };
 }
 
-/** Saves the evidence for debugging: every violation in full, one line per call or watch response, the tails of the logs, and the data. */
+/**
+ * Saves data for debugging a failed round, and returns its folder: every violation in full, one line per call or watch response,
+ * the tails of the members' logs, and their data directories.
+ */
 function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[]): string {
   const dir = createArtifactsFolder("evidence");
   const { calls, observer } = recorder.history;
@@ -105,7 +108,7 @@ async function underLoad(
   const logs = [recorder.history.observer, ...watchLogs(recorder)];
   const watchers = logs.map((log) => new Watcher({ recorder, log, pick }));
   const side = new SideLoad({ random, pick, hasV2: cast.hasV2 });
-  // The load starts after the bystander, so that it cannot compact the start revision of the bystander's first watch.
+  // The load starts after the `Bystander` client, so that the load cannot compact the start revision of that client's first watch.
   const run = (): Promise<void> => {
     const load = new Load({ recorder, random, seed, pick, hasEtcd: cast.hasEtcd });
     return act().finally(() => load.stop());
@@ -120,8 +123,8 @@ async function underLoad(
 }
 
 /**
- * Runs `act` together with the `Bystander` client. That client's problems count as violations, except with Go members,
- * which are known to lose leases.
+ * Runs `act` while the `Bystander` client is running. Problems that this client reports count as violations, unless the cluster
+ * has Go etcd members, which are known to lose leases.
  */
 async function observed(
   stage: Stage,
@@ -176,7 +179,8 @@ async function examine(stage: Stage): Promise<void> {
     { kind: "hashKv", back: 0 },
     { kind: "leases" },
   ] as const) {
-    // etcd before 3.6 does not report which revision it hashed. The members' hashes are compared with each other below.
+    // Request HashKV only from etcd-ts members, because etcd before 3.6 does not report which revision it hashed. The members' hashes
+    // are compared with each other below.
     const asked = cluster.members.filter((member) => spec.kind !== "hashKv" || stage.isOurs(member));
     for (const seat of stage.seatsOf(asked)) {
       const call = await recorder.send(requestOf(spec, recorder), { seat, step: -1, timeoutMs: 10_000 });

@@ -12,7 +12,7 @@ const timeoutMs = 2_000;
 const churned = 6;
 const { Auth } = services;
 
-/** Dependencies and settings of a side load. */
+/** Dependencies and settings of a `SideLoad`, the additional v2 and authentication load. */
 export interface SideLoadParts {
   readonly random: SeededRandom;
   /** Whether all members serve v2. */

@@ -124,7 +124,7 @@ export class Stage {
     this.#bystander?.follow(members.map(({ endpoint }) => endpoint));
   }
 
-  /** Returns the connection to any running member. */
+  /** Returns the connection to a randomly chosen running member, or undefined if none is running. */
   pick(): Seat | undefined {
     return this.#seats.size === 0 ? undefined : this.random.pick([...this.#seats.values()]);
   }

@@ -16,7 +16,10 @@ const faultCount = 8;
 const faultMs = 6_000;
 const ttlSeconds = 12;
 const lockName = "stable/lock";
-/** Time that clients get to recover. It covers the keepalive interval and timeout, after which an idle watch leaves a paused member. */
+/**
+ * Time that clients get to recover from faults. It exceeds the keepalive interval plus timeout, which an idle watch needs to move
+ * away from a paused member.
+ */
 const settleMs = 20_000;
 const requestsPerSecondMax = 60;
 
@@ -27,7 +30,10 @@ interface WatchLog {
   error?: EtcdError;
 }
 
-/** Runs one schedule, and rejects at the first violated guarantee. Resolves to the numbers of events, leases and locks checked. */
+/**
+ * Runs the random sequence of operations and faults that `seed` determines, and rejects at the first violated guarantee. Resolves
+ * to the numbers of events, leases and locks checked.
+ */
 export async function checkAgainstModel(seed: number): Promise<{ events: number; leases: number; locks: number }> {
   using cluster = await SimulatedCluster.start({ seed, tokens: seed % 2 === 0 ? "simple" : "jwt" });
   return await new ModelRun(cluster, new SeededRandom(seed)).run();
@@ -42,11 +48,11 @@ class ModelRun {
   readonly #writes: string[] = [];
   /** Create revisions of the locks that were granted. */
   readonly #grants: number[] = [];
-  /** Lock keys that the schedule deleted, or tried to. */
+  /** Lock keys that the test deleted, or tried to delete, as an injected fault. */
   readonly #stolen = new Set<string>();
   /** The keys in `#stolen` whose deletion was acknowledged. */
   readonly #deleted = new Set<string>();
-  /** Keys that expired while their lease's signal had not aborted. */
+  /** Keys that expired although the AbortSignal of their lease had not fired. */
   readonly #unsignalled: string[] = [];
   #isPermitted = true;
   #isOver = false;
@@ -163,7 +169,7 @@ class ModelRun {
   async #changePermission(): Promise<void> {
     this.#isPermitted = !this.#isPermitted;
     await this.#cluster.setVolatileAccess(this.#isPermitted).catch((error: EtcdError) => {
-      // A revocation fails if the earlier request that granted the permission was lost.
+      // Ignore this error: revoking the permission fails if the earlier request that granted it was lost.
       if (error.code !== "permissionNotGranted") throw error;
     });
   }

@@ -12,7 +12,7 @@ before(async () => {
 after(() => server.stop());
 
 for (const { name, run } of clientChecks) {
-  test(`the client on this server: ${name}`, async () => {
+  test(`EtcdClient against an etcd-ts server: ${name}`, async () => {
     using client = new EtcdClient({ endpoints: server.endpoint });
     await run(client, server.endpoint);
   });

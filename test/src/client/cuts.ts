@@ -8,7 +8,7 @@ import { EtcdClient, EtcdError } from "@etcd-ts/client";
 import { SeededRandom } from "../harness/index.ts";
 import { type Faults, FlakyProxy } from "./flaky-proxy.ts";
 
-/** The server, seed and length of a run. */
+/** The server endpoint, the random seed, and the number of connection cuts in a run. */
 export interface CutOptions {
   /** Host and port of a server. */
   readonly endpoint: string;
@@ -57,7 +57,10 @@ export interface Ordeal {
   readonly cut: EtcdClient;
 }
 
-/** Checks that prefix watchers and single-key watchers receive exactly the writes. Returns the total number of events. */
+/**
+ * Checks that prefix watchers and single-key watchers receive one event for each matching write, and no other events. Returns the
+ * total number of events.
+ */
 async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
   const written: string[] = [];
   const targets = Array.from({ length: watcherCount }, (_, index) =>
@@ -85,7 +88,8 @@ async function checkWatchers({ isOver, direct, cut }: Ordeal): Promise<number> {
     while (!isOver() && all.some((heard, index) => index % 2 === 0 && heard.length < count - behindMax)) await sleep(1);
   }
   for (let index = 0; index < watcherCount; index++) await direct.put(`w/${index}`, "end");
-  // Watchers of all keys stop at the first end marker, and single-key watchers at their own.
+  // Each watcher stops at the first "end" value that it receives: prefix watchers at the first one written, and single-key watchers at
+  // the one for their key.
   const counts = await Promise.all(hearing);
   return counts.reduce((sum, count) => sum + count, 0);
 }

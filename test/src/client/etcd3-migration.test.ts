@@ -41,7 +41,7 @@ describe("a migration from etcd3", () => {
     assert.equal(lock.signal.reason.code, "mutexSessionExpired");
   });
 
-  it("an election that this client shares with etcd3 has one leader at a time, which both libraries observe", async () => {
+  it("an election shared by this client and npm's etcd3 has one leader at a time, which both libraries observe", async () => {
     const election = ours.election("election/c");
     const old = theirs.election("c");
     const elected: string[] = [];

@@ -1,6 +1,6 @@
 /**
- * An unreliable proxy to a server. It cuts connections after a seeded number of bytes, or lets them hang silently, as a
- * lost network does.
+ * An unreliable proxy to a server. After a pseudo-random number of bytes, it closes a connection or lets it hang silently, as in a
+ * network outage.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { SeededRandom } from "../harness/index.ts";
@@ -10,15 +10,15 @@ export interface Faults {
   readonly random: SeededRandom;
   /** Maximum number of bytes that a connection carries before it breaks. */
   readonly bytesMax: number;
-  /** Fraction of the breaks in which the connection stays open but forwards no more data. */
+  /** Fraction of the connection failures in which the connection stays open but forwards no more data. */
   readonly hangShare: number;
 }
 
-/** Forwards connections on loopback and breaks them. */
+/** A TCP proxy on loopback that breaks its connections at random. */
 export class FlakyProxy {
-  /** Number of breaks so far. */
+  /** Number of connections that the proxy has broken so far. */
   cutCount = 0;
-  /** Set to stop injecting faults. */
+  /** If set to true, the proxy stops injecting faults. */
   isMended = false;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
@@ -65,7 +65,7 @@ export class FlakyProxy {
       leftBytes -= chunk.length;
       if (leftBytes > 0 || this.isMended) return void to.write(chunk);
       this.cutCount++;
-      // Part of the data in flight still arrives.
+      // Forward a random part of the chunk, as if the connection broke in the middle of it.
       to.write(chunk.subarray(0, random.below(chunk.length)));
       isHanging = random.below(1000) < 1000 * hangShare;
       if (!isHanging) to.end(cut);

@@ -58,7 +58,7 @@ for (const tokens of ["simple", "jwt"] as const) {
   }
 }
 
-test("a Lock call that waits longer than its token lasts logs in again and gets the lock", async () => {
+test("a Lock call whose auth token expires while it waits logs in again and gets the lock", async () => {
   using cluster = await start();
   const ann = cluster.client("ann");
   const first = await cluster.finish(cluster.root.lock("stable/l"));
@@ -132,7 +132,7 @@ test("after a change of password, a new watch and a lease fail without a retry s
   await expectEvent(cluster, { watcher: old, key: "stable/a" });
 });
 
-test("with a fixed token that is outdated, calls and new watches fail at once", async () => {
+test("a client with a fixed token that is outdated fails calls and new watches at once, but keeps its existing watches", async () => {
   using cluster = await start();
   const login = cluster.root.call(services.Auth.Authenticate, { name: "ann", password: "ann" });
   const fixed = cluster.client("ann", { auth: { token: (await cluster.finish(login)).token } });
@@ -155,7 +155,7 @@ test("deleting a lock's keys aborts the holder's signal and fails the waiter, bo
   assert.equal(held.signal.reason.code, "mutexSessionExpired");
 });
 
-test("a lock stays held after its watch was compacted, and its signal still aborts when its key is deleted", async () => {
+test("a lock stays held after its watch's revision is compacted, and its AbortSignal still fires when its key is deleted", async () => {
   using cluster = await start();
   const held = await cluster.finish(cluster.client("ann").lock("stable/l", { ttlSeconds: 600 }));
   await cluster.finish(cluster.root.put("other", ""));
@@ -185,7 +185,7 @@ test("a released lease stays held until its TTL expires, and then its signal abo
 });
 
 for (const role of ["leader", "follower"]) {
-  /** Returns a client that has used a member in this role, and a function that freezes that member. */
+  /** Returns a client that has already sent a request to a member with the Raft role `role`, and a function that freezes that member. */
   const connect = async (cluster: SimulatedCluster) => {
     const ann = cluster.client("ann");
     const isInRole = () => cluster.hostOf(ann).life!.member!.isLeader === (role === "leader");

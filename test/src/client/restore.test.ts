@@ -1,4 +1,7 @@
-/** Tests clients, direct and through the gRPC proxy, when their member restarts with the same cluster ID and older data. */
+/**
+ * Tests how clients recover when their member restarts with the same cluster ID and older data. They connect both directly and
+ * through the gRPC proxy.
+ */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -13,7 +13,7 @@ import { type Life, Network, SimulatedHost, World } from "../sim/index.ts";
 /** The kind of auth token: a simple one, which members keep in memory, or a JWT, which any role change invalidates. */
 export type TokenKind = "simple" | "jwt";
 
-/** Lifetime of both kinds of token. */
+/** Lifetime of both simple tokens and JWTs. */
 export const tokenTtlMs = 5_000;
 const indexes = [0, 1, 2];
 const latencyMs = 1;
@@ -33,7 +33,7 @@ export class SimulatedCluster {
   readonly world = new World();
   readonly hosts: readonly SimulatedHost[];
   readonly root: EtcdClient;
-  /** Every stream and every login that reached a member. */
+  /** The gRPC path and arrival time of every stream and every login that reached a member. */
   readonly requests: { readonly path: string; readonly atMs: number }[] = [];
   readonly #tokens: TokenKind;
   readonly #random: SeededRandom;

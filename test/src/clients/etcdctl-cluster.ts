@@ -1,6 +1,7 @@
 /**
- * Runs an operator's session on three members, and reduces etcdctl's output to what must be equal between etcd-ts and
- * Go etcd. Both use the same addresses, and so the same initial IDs. The IDs of added members depend on the time.
+ * Runs a sequence of operator commands on three members, and reduces etcdctl's output to what must be equal between etcd-ts and Go
+ * etcd. Both clusters use the same addresses, and so get the same initial IDs. The IDs of members that are added later depend on
+ * the time.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, freePorts, type Place, ProcessCluster, runProgram } from "../harness/index.ts";
@@ -41,7 +42,7 @@ export async function placesForCluster(): Promise<ReadonlyMap<string, Place>> {
   return new Map(names.map((name, at) => [name, place(at)]));
 }
 
-/** Runs all steps on a fresh cluster of this binary, and returns the output of each. */
+/** Starts a new cluster from `binary`, runs all steps on it, and returns the output of each step. */
 export async function showCluster(binary: string, places: ReadonlyMap<string, Place>): Promise<Shown[]> {
   const session = new Session(binary, places);
   try {

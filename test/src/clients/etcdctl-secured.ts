@@ -14,7 +14,7 @@ export interface Protection {
   readonly hasUsers: boolean;
 }
 
-/** Every combination of TLS and authentication except neither, which etcdctl-steps.ts covers. */
+/** Every combination in which TLS, authentication or both are enabled. etcdctl-steps.ts covers a member with neither. */
 export const protections: readonly Protection[] = [
   { isSecure: true, hasUsers: false },
   { isSecure: false, hasUsers: true },
@@ -48,7 +48,10 @@ const ofRoot = [
   ...["role revoke-permission app one", "role delete app"],
 ];
 
-/** Runs the steps on a member of this binary with the given protection, and returns the output of each. */
+/**
+ * Starts a member from `binary` with the given TLS and authentication settings, runs the steps on it, and returns the output of
+ * each step.
+ */
 export async function showSecured(binary: string, { isSecure, hasUsers }: Protection): Promise<Shown[]> {
   const server = await ServerProcess.start({ binary, isSecure });
   const folder = mkdtempSync(join(tmpdir(), "etcdctl-secured-"));

@@ -19,7 +19,10 @@ const writing = [
 ];
 const listings = ["endpoint hashkv", "get k --prefix", "get long", "lease list", "user get someone", "role get reader"];
 
-/** Saves and restores a snapshot of a fresh member. Returns no violations if the real etcd then has the same data. */
+/**
+ * Saves a snapshot of a fresh member, and restores it into Go etcd. Returns the violations, which are none if Go etcd has the same
+ * data.
+ */
 export async function checkSnapshot(binary: string): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-snapshot-"));
   const file = join(folder, "saved.db");

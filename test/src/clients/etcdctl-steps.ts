@@ -13,7 +13,7 @@ export interface Step {
   readonly untilLines?: number;
   /** A pattern to find in the output, and the name under which its first group is saved for later steps. */
   readonly save?: { readonly name: string; readonly match: RegExp };
-  /** Whether the output is a protobuf message. Its header contains IDs, and is not compared. */
+  /** Whether the output is a protobuf message. The message's header is not compared, because it contains IDs. */
   readonly isProtobuf?: boolean;
   /** Whether the step is a benchmark, which takes a minute and runs only with `--with-perf`. */
   readonly isPerf?: boolean;

@@ -1,7 +1,7 @@
 /**
- * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it. The real etcd
- * and etcd-ts must then bootstrap a cluster from the backup and have every key, most of which are only in the snapshot
- * file.
+ * Checks the v2 command `etcdctl backup`, which reads a stopped member's newest snapshot file and the log after it. Both Go etcd
+ * and etcd-ts must be able to bootstrap a cluster with every key from the backup. Most of the keys are only in the snapshot file,
+ * not in the log.
  */
 import assert from "node:assert/strict";
 import { cpSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -16,7 +16,10 @@ const writing = ["--enable-v2", "--snapshot-count", String(snapshotCount)];
 /** Number of keys to write: enough to trigger several snapshots and leave some keys after the last snapshot. */
 const keys = 3 * snapshotCount + 5;
 
-/** Backs up a fresh member with the etcdctl binary `program`. Returns no violations if Go etcd and etcd-ts both restore its data. */
+/**
+ * Backs up a fresh member with the etcdctl binary `program`, and restores the backup with Go etcd and with etcd-ts. Returns the
+ * violations, which are none if both have all the data.
+ */
 export async function checkBackup(binary: string, program = "etcdctl"): Promise<string[]> {
   const folder = mkdtempSync(join(tmpdir(), "etcd-backup-"));
   const backup = join(folder, "backup");
@@ -81,6 +84,6 @@ async function etcdctl({ endpoint }: ServerProcess, command: string, program = "
       env: { ...process.env, ETCDCTL_API: "2" },
     },
   );
-  // Errors include the index, which changes with every membership change.
+  // Remove the v2 index from error messages, because it changes with every membership change.
   return `${stdout}${stderr.replace(/\[\d+\]/, "")}exit ${code}`;
 }

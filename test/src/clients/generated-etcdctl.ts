@@ -113,7 +113,10 @@ class Side {
     return (await this.#client.call(KV.Txn, { success })).header?.revision ?? 0;
   }
 
-  /** Grants the leases of `leasePool` that are missing, and returns their IDs. Revokes all other leases, whose IDs are random. */
+  /**
+   * Grants the leases of `leasePool` that are missing, and returns their IDs. Revokes all leases that are not in `leasePool`,
+   * because their IDs are random.
+   */
   async #resetLeases(): Promise<string[]> {
     const ids = (await this.#client.call(Lease.LeaseLeases, {})).leases.map(({ id }) => id);
     for (const id of ids) if (!leasePool.includes(id)) await this.#client.call(Lease.LeaseRevoke, { id });

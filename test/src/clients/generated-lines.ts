@@ -1,10 +1,14 @@
 /**
- * Seeded command lines for `etcdctl`, with standard input and environment. Every text here is a byte string, one character per byte, so
- * that it can hold invalid UTF-8. Most choices are valid, so that a line usually has one unusual part and reaches the server.
+ * Generates random `etcdctl` command lines from a seed, with standard input and environment. Every text here is a byte string, one
+ * character per byte, so that it can hold invalid UTF-8. Most generated arguments are valid, so that a line usually has only one
+ * unusual part and still reaches the server.
  */
 import type { SeededRandom } from "../harness/index.ts";
 
-/** One `etcdctl` invocation. A watch runs `false` on its first event, which makes etcdctl exit; stdin stays open until then. */
+/**
+ * One `etcdctl` invocation. A `watch` command is told to run `false` on its first event, which makes etcdctl exit; stdin stays
+ * open until then.
+ */
 export interface GeneratedLine {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
@@ -22,7 +26,7 @@ export const keyPool: readonly string[] = [
 ];
 /** IDs of the leases that exist before each command line runs. */
 export const leasePool: readonly bigint[] = [0x1fn, 0x10n, 2n ** 63n - 1n];
-/** Placeholder for the revision at which `keyPool` was put. */
+/** Placeholder for the revision at which the keys of `keyPool` were written. */
 export const poolRevision = "<revision>";
 
 const oddWords = [

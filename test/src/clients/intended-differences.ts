@@ -8,14 +8,14 @@ import type { GeneratedLine } from "./generated-lines.ts";
 /** One intended difference, with a predicate for the command lines that may show it. */
 export interface IntendedDifference {
   readonly why: string;
-  /** Whether our etcdctl behaves as Go's 3.7 does, so that only older releases differ. */
+  /** Whether our etcdctl behaves like Go etcdctl 3.7, so that the difference exists only with older releases. */
   readonly onlyOlder?: true;
   readonly applies: (line: GeneratedLine) => boolean;
 }
 
 const readsLines = ({ args }: GeneratedLine): boolean => args[0] === "txn" || args[0] === "watch";
 
-/** Lists every intended difference that generated lines can show. */
+/** Every intended difference between our etcdctl and Go's that the randomly generated command lines can reveal. */
 export const intendedDifferences: readonly IntendedDifference[] = [
   {
     why: "A piped password is the whole line; Go takes its first word.",

@@ -3,7 +3,7 @@
  * output and exit codes must be equal.
  */
 
-/** One command line to be compared. */
+/** One command line whose output is compared between our etcdctl and Go's. */
 export interface OwnStep {
   /** Arguments, split at spaces; use a list if an argument contains one. `$name` is a value that an earlier step saved. */
   readonly args: string | readonly string[];

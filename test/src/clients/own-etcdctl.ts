@@ -12,14 +12,17 @@ const silenceMs = 300;
 /** Both servers advertise this peer URL, so that both clusters have the same IDs. */
 const peerUrl = "http://127.0.0.1:9";
 
-/** The IDs that are derived from the peer URL. All others are random. */
+/**
+ * The cluster and member IDs, in decimal and hexadecimal. They are derived from the peer URL, so they are not masked. All other
+ * IDs are random.
+ */
 const knownIds = ["14965690091421844185", "cfb0cfd8b5c842d9", "15924974678803371007", "dd00e018a32a53ff"];
 const isKnown = `(?!${knownIds.join("|")})`;
 
 const masks: readonly (readonly [RegExp, string])[] = [
   [new RegExp(`\\b${isKnown}[0-9a-f]{13,16}\\b`, "g"), "<id>"],
   [new RegExp(`("(?:ID|id|Lease|lease)" ?: ?)${isKnown}\\d+`, "g"), "$1<id>"],
-  // The Raft term in a hex-encoded protobuf header, after the member ID and the revision.
+  // Masks the Raft term in a hex-encoded protobuf header, where it follows the member ID and the revision.
   [/(?<=d985a1ae8bfbb3d8cf01(?:18[0-9a-f]{2})?)200\d/g, "<term>"],
   [/"key":"b2ZmaWNl[^"]*"/g, '"key":"<office>"'],
   [/(?<=2f2f3132372e302e302e313a)(3\d){4,5}/g, "<port>"],
@@ -84,7 +87,8 @@ async function showAll(options: {
   readonly isOlder: boolean;
 }): Promise<Shown[]> {
   const names = ["--initial-advertise-peer-urls", peerUrl, "--initial-cluster", `n1=${peerUrl}`];
-  // etcdctl 3.4 drops the fields that it does not know from protobuf output, such as the header's leader; 3.7 and ours keep them.
+  // With an older etcdctl, make the server respond as 3.4. etcdctl 3.4 drops the fields that it does not know from protobuf output,
+  // such as the header's leader, whereas 3.7 and ours keep them.
   const env = options.isOlder ? { ETCD_COMPAT: "3.4" } : {};
   const server = await ServerProcess.start({ binary: options.binary, flags: names, env });
   const saved = new Map<string, string>();

@@ -26,11 +26,14 @@ type Server = Pick<ServerProcess, "endpoint">;
 interface PatroniOptions {
   readonly command?: readonly string[];
   readonly login?: { readonly username: string; readonly password: string };
-  /** Returns the value of Patroni's leader key, authenticating with `login`. The default reads it without authentication. */
+  /**
+   * Returns the value of Patroni's leader key. Set it together with `login`, because the default function reads the key without
+   * authentication.
+   */
   readonly readLeader?: () => Promise<string>;
 }
 
-/** Runs the whole scenario, and returns the violations. */
+/** Runs the Patroni failover scenario against `server`, and returns the violations. */
 export async function checkPatroni(api: PatroniApi, server: Server, options: PatroniOptions = {}): Promise<string[]> {
   const { command = ["patroni"], login, readLeader } = options;
   const folder = mkdtempSync(join(tmpdir(), "etcd-patroni-"));
@@ -105,7 +108,10 @@ class PatroniNode {
     return (await fetch(`http://127.0.0.1:${this.#ports.rest}/${role}`)).status === 200;
   }
 
-  /** Returns whether the node holds the lock and accepts writes. PostgreSQL is briefly read-only after its promotion starts. */
+  /**
+   * Returns whether the node holds the leader lock and accepts writes. Both are checked, because PostgreSQL is briefly read-only
+   * after its promotion starts.
+   */
   async leads(): Promise<boolean> {
     return (await this.is("leader")) && (await this.sql("SELECT pg_is_in_recovery()")) === "f";
   }
@@ -166,7 +172,7 @@ function configuration(of: { name: string; folder: string; etcd: object; rest: n
   });
 }
 
-/** Returns the IDs of the user postgres, or nothing if this process is not root and can run PostgreSQL itself. */
+/** Returns the uid and gid of the user postgres. Returns an empty object if this process is not root, and so can run PostgreSQL itself. */
 function asPostgres(): { uid: number; gid: number } | Record<string, never> {
   if (process.getuid?.() !== 0) return {};
   const [uid, gid] = ["-u", "-g"].map((flag) => Number(execFileSync("id", [flag, "postgres"])));

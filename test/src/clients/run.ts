@@ -141,7 +141,7 @@ function libraryChecks({ exec: binary, cuts }: Settings): Check[] {
   ];
 }
 
-/** Returns the result of `use` on a new server that also serves API 2, and throws if the server exited meanwhile. */
+/** Starts a server with the v2 API enabled, calls `use` with it, and returns the result. Throws if the server exited meanwhile. */
 async function withServer<T>(binary: string, use: (server: ServerProcess) => Promise<T>): Promise<T> {
   const server = await ServerProcess.start({ binary, flags: ["--enable-v2", "--log-level", "info"] });
   const result = await use(server);
@@ -167,7 +167,10 @@ function expectSame(ours: readonly Shown[], wanted: readonly Shown[]): string {
   return `${ours.length} calls compared`;
 }
 
-/** Compares etcdctl's output on an etcd-ts cluster and a Go etcd cluster. They run in turn on the same ports, to get the same IDs. */
+/**
+ * Compares etcdctl's output on an etcd-ts cluster and a Go etcd cluster. The clusters run one after the other on the same ports,
+ * so that they get the same IDs.
+ */
 async function compareClusters(binary: string): Promise<string> {
   const places = await placesForCluster();
   return expectSame(await showCluster(binary, places), await showCluster("etcd", places));

@@ -82,7 +82,7 @@ test("the cluster accepts writes again after the corrupt member is replaced and 
   const { ID } = members.find(({ name }: { name: string }) => name === bad.name);
   await eventually("the member is removed", () => good.client.call("Cluster.MemberRemove", { ID }, 5_000));
   rmSync(bad.process!.dataDir, { recursive: true });
-  // Members accept no new member until they have been connected for a few seconds.
+  // Retry, because members reject MemberAdd until they have been connected to each other for a few seconds.
   await eventually("a place for the new one", () =>
     good.client.call("Cluster.MemberAdd", { peerURLs: [bad.peerUrl] }, 5_000),
   );

@@ -42,7 +42,7 @@ async function meet(flags: readonly string[]): Promise<void> {
   assert.match(late.output, /failed to join discovery cluster \(discovery: cluster is full\)/);
 }
 
-test("initial members discover each other through the v3 API of this server", async () => {
+test("the initial members of a cluster discover each other by using an etcd-ts server as the v3 discovery service", async () => {
   const [port = 0] = await freePorts(1);
   const flags = ["--discovery-token", "t1", "--discovery-endpoints", `127.0.0.1:${port},http://${service.endpoint}`];
   const lost = await spawn("m0", flags);
@@ -53,7 +53,7 @@ test("initial members discover each other through the v3 API of this server", as
   await meet(flags);
 });
 
-test("initial members discover each other through the v2 API of this server", async () => {
+test("the initial members of a cluster discover each other by using an etcd-ts server as the v2 discovery service", async () => {
   const url = `http://${service.endpoint}/v2/keys/meeting/1`;
   const body = new URLSearchParams({ value: "3" });
   assert.equal((await fetch(`${url}/_config/size`, { method: "PUT", body })).status, 201);

@@ -91,12 +91,12 @@ async function startCluster(t: TestContext, flags: readonly string[] = []) {
   return { cluster, m1, m2, m3, at: endpointOf(m1) };
 }
 
-test("doctor finds nothing on a healthy cluster, even under load, but reports a misconfigured member and a failing backup", async (t) => {
+test("doctor reports no problem on a healthy cluster, even under load, but reports a misconfigured member and a failing backup", async (t) => {
   const archive = join(dir, "archive");
   const flags = [`--backup-url=file://${archive}`, `--backup-key-file=${keyFile("a")}`];
   // With the default election timeout, a busy machine could move the leader, and with it the backup.
   const { cluster, m1, m3, at } = await startCluster(t, [...flags, "--election-timeout=4000"]);
-  // While the new leader takes over the backup, it cannot report the backup as healthy.
+  // Wait until m1 uploads, because a new leader cannot report the backup as healthy while it is still taking the backup over.
   await eventually(
     "m1 uploads",
     async () => /: uploading\n/.exec((await etcdctl(at, "snapshot", "backup-status")).text)?.[0],

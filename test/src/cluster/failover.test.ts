@@ -51,7 +51,7 @@ test("a gRPC, JSON or v2 write is never applied if its client cancels it while w
   assert.equal(await appliedCountOf("abandoned"), 0);
 });
 
-test("a rolling restart fails no request of a client with all endpoints, even if it requires a leader", async (t) => {
+test("during a rolling restart, no request fails for a client that has all endpoints, even with requireLeader", async (t) => {
   const urls = cluster.members.map(({ clientUrl }) => clientUrl);
   const clients = urls.map((_, at) => new EtcdClient({ endpoints: [...urls.slice(at), ...urls.slice(0, at)] }));
   const writers = new CountedWriters(

@@ -1,4 +1,4 @@
-/** An etcd-ts member among Go etcd 3.4 members: tests the peer protocol in both directions. */
+/** Tests the peer protocol in both directions, with an etcd-ts member among Go etcd 3.4 members. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, ProcessCluster, skipWithout } from "../harness/index.ts";

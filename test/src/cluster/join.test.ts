@@ -34,7 +34,7 @@ async function etcdctl({ clientUrl }: Node, ...args: string[]): Promise<string> 
   return stdout;
 }
 
-test("with unchanged --join flags, three members bootstrap, a wiped member rejoins, and one returns after recover-quorum", async (t) => {
+test("with the same --join flags, three members bootstrap, a wiped member rejoins, and a removed member rejoins after recover-quorum", async (t) => {
   const directory = freshDirectory(t);
   const nodes = (await nodesIn(directory, 3)) as [Node, Node, Node];
   const flags = ["--join", nodes.map(({ peerUrl }) => peerUrl).join(","), "--bootstrap-expect", "3"];

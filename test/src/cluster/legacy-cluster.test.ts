@@ -3,7 +3,7 @@ import { after, before, test } from "node:test";
 import { type ClusterMember, eventually, freePorts, ProcessCluster } from "../harness/index.ts";
 
 const cluster = new ProcessCluster();
-/** Each member's port with the 0.4 API, by member name. */
+/** Map from a member's name to the port on which it serves the etcd 0.4 API. */
 const oldPorts = new Map<string, number>();
 
 before(async () => {
@@ -26,8 +26,8 @@ function ask({ name }: ClusterMember, path: string, init: RequestInit = {}): Pro
 
 const write = (value: string) => ({ method: "PUT", body: new URLSearchParams({ value }) });
 
-test("a follower's 0.4 address redirects writes to the leader with their query, and serves reads itself", async () => {
-  // The leader may change on a busy machine, in which case the request to a follower is repeated.
+test("a follower's 0.4 API redirects writes to the leader, preserving the query string, and serves reads itself", async () => {
+  // Retry the whole check, because the leader may change on a busy machine.
   let round = 0;
   await eventually("both followers lead to one leader", async () => {
     round++;

@@ -43,7 +43,10 @@ async function leaveBehind(leader: ClusterMember): Promise<{ lease: string }> {
   return { lease };
 }
 
-/** Returns the number of snapshots sent by all members except `late`, since leadership may move on a busy machine. */
+/**
+ * Returns the number of snapshots sent by all members except `late`. It does not count only the leader's, because leadership may
+ * move on a busy machine.
+ */
 async function snapshotsFor(late: ClusterMember): Promise<number> {
   const counts = await Promise.all(cluster.members.filter((member) => member !== late).map(snapshotsSentBy));
   return counts.reduce((sum, count) => sum + count, 0);
@@ -77,7 +80,7 @@ for (const [lateName, leaderName] of [
   ["etcd2", "ours1"],
   ["ours1", "etcd1"],
 ] as const)
-  test(`${lateName} catches up from a snapshot of ${leaderName} after a long downtime`, options, async () => {
+  test(`${lateName} catches up from a snapshot sent by ${leaderName} after a long downtime`, options, async () => {
     const late = named(lateName);
     const leader = named(leaderName);
     await late.process!.kill("SIGKILL");

@@ -16,9 +16,9 @@ export class Exchange {
   /** The HTTP status code, or zero until the headers arrive. */
   status = 0;
   headers: IncomingHttpHeaders = {};
-  /** The body so far. A reader may remove what it has consumed. */
+  /** The response body received so far. A reader may remove the part that it has consumed. */
   text = "";
-  /** The wall-clock time at which the last part arrived. */
+  /** The wall-clock time at which the latest part of the response arrived. */
   receivedAtMs = Date.now();
   /** Whether the response arrived in full. */
   isComplete = false;

@@ -29,7 +29,10 @@ export function mapFields<From, To>(
   return Object.fromEntries(Object.entries(object).map(([key, value]) => [key, convert(value, key)]));
 }
 
-/** Returns a deep copy with each value replaced by `replace(value)`. If that is `undefined`, keeps the value and visits its children. */
+/**
+ * Returns a deep copy with each value replaced by `replace(value)`. Where `replace` returns `undefined`, the value is kept and its
+ * children are visited.
+ */
 export function rewrite(value: Json, replace: (value: Json) => Json): Json {
   const replacement = replace(value);
   if (replacement !== undefined) return replacement;

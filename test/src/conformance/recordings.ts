@@ -24,7 +24,10 @@ export function httpFolder(): string {
   return process.env["ETCD_TS_CONFORMANCE_HTTP"] || join(testdata, "http");
 }
 
-/** Returns the v3 scenarios that etcd-ts must pass. Where etcd 3.4 lacks an authorization check, they expect 3.7.1's response. */
+/**
+ * Returns the v3 scenarios that etcd-ts must pass. For steps where the recorded etcd 3.4 lacks an authorization check, the
+ * expected response is replaced by that of etcd 3.7.1.
+ */
 export function readAmendedScenarios(folder: string): GrpcScenario[] {
   const file = join(testdata, "responses-of-3.7.json");
   const amendments: Record<string, Record<number, Json>> = JSON.parse(readFileSync(file, "utf8"));

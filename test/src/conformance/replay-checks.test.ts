@@ -38,7 +38,7 @@ test("grpcChecks() and httpChecks() throw if the folder has no recordings", () =
   assert.throws(() => httpChecks(["2.3"], {}), /no recordings in/);
 });
 
-test("a changed gRPC response fails the replay at its step", async () => {
+test("if a recorded gRPC response is edited, the replay fails at that step", async () => {
   copy("grpc/golden", { name: "kv-put-create-update", edit: (text) => text.replace('"version":"2"', '"version":"3"') });
 
   assert.match(
@@ -47,7 +47,7 @@ test("a changed gRPC response fails the replay at its step", async () => {
   );
 });
 
-test("a changed HTTP response fails the replay at its step", async () => {
+test("if a recorded HTTP response is edited, the replay fails at that step", async () => {
   copy("http/scenarios", { name: "set-get-delete" });
   copy("http/golden/2.3", { name: "set-get-delete", edit: (text) => text.replace('"action":"set"', '"action":"put"') });
 

@@ -106,7 +106,7 @@ async function* replayHttpGroup(
   const start = async (more: readonly string[]) =>
     startHttpServer(dialect, { binary, flags: [...((await flags?.()) ?? []), ...more] });
 
-  // An isolated scenario may make its server exit, for example by removing the only member.
+  // Start a new server for each isolated scenario, because it may make its server exit, for example by removing the only member.
   for (const recording of recordings.filter(({ scenario }) => scenario.isolated)) {
     await using target = await start(scenarioFlags(recording.scenario, dialect));
     yield await replayHttp(recording, { target, isStrict });

@@ -12,7 +12,8 @@ const replay = defineSuite({
   options: { exec: "", strict: false, "skip-tags": skippedTags.join() },
   allowPositionals: true,
   usage: `[show|record] [${setNames.join("|")}]…`,
-  // Replaying is mostly waiting, but on two cores more jobs delay responses beyond the tolerance for TTLs.
+  // Replaying is mostly waiting, but on two cores a higher concurrency delays responses so much that remaining TTLs no longer match
+  // the recordings.
   concurrency: 4,
   checks({ options, positionals }) {
     const unknown = positionals.find((name) => !setNames.includes(name));

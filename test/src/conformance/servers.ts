@@ -1,4 +1,4 @@
-/** Starts single-member servers, configured as the recorded ones were. */
+/** Starts single-member servers with the same configuration as the servers that the recordings were made on. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -44,7 +44,10 @@ export async function startGrpcServer(
   return { program, endpoint: program.endpoint, [Symbol.asyncDispose]: async () => void (await program.stop()) };
 }
 
-/** Starts a server for the HTTP scenarios of a dialect, with that release's flags, which `ServerProcess` cannot produce. */
+/**
+ * Starts a server for the HTTP scenarios of a dialect. It does not use `ServerProcess`, which cannot produce the flags of the old
+ * releases.
+ */
 export async function startHttpServer(
   dialect: Dialect,
   { binary, flags = [] }: Launch = {},
@@ -101,12 +104,15 @@ function recordedFlags(target: Target, dataDir: string): string[] {
         ["-listen-peer-urls", peer, "-initial-advertise-peer-urls", peer],
       ].flat();
     case "3.4":
-      // etcd 3.4 allows every origin by default, and this server does not.
+      // Pass `--cors=*`, because etcd 3.4 allows every origin by default, and etcd-ts does not.
       return [...recordedFlags({ ...target, dialect: "2.3" }, dataDir), "--enable-v2", "--cors=*"];
   }
 }
 
-/** Returns whether the server has finished the writes of its bootstrap, which would shift the indexes of a scenario. */
+/**
+ * Returns whether the server has finished the writes that it makes at bootstrap. If they happened during a scenario, they would
+ * shift its v2 indexes.
+ */
 async function isSettled(target: Target): Promise<boolean> {
   const get = (path: string) => new Exchange(target.url, { method: "GET", path }).finish(2000);
 

@@ -1,4 +1,7 @@
-/** Checks of PyPI systems that coordinate through etcd. Each check gets the path of the system's virtualenv, and throws on failure. */
+/**
+ * Checks of Python systems from PyPI that coordinate through etcd. Each check gets the path of the system's virtualenv, and throws
+ * on failure.
+ */
 import assert from "node:assert/strict";
 import { chmodSync, cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -41,7 +44,7 @@ export async function checkDynamo(stage: Stage, installed: string): Promise<void
 
 /** Checks that Patroni fails over through the JSON gateway, with a login and member discovery. */
 export async function checkPatroni4(stage: Stage, installed: string): Promise<void> {
-  // Under root, Patroni runs as the user postgres, who cannot read root's cache.
+  // Copy the packages out of the cache, because under root, Patroni runs as the user postgres, who cannot read root's cache.
   const packages = join(stage.folder, "site-packages");
   cpSync(sitePackagesOf(installed), packages, { recursive: true });
   chmodSync(stage.folder, 0o755);
@@ -70,7 +73,7 @@ export async function checkVineyard(stage: Stage, installed: string): Promise<vo
     stage.start(join(installed, "bin/python"), [sourceOf("use-vineyard.py"), ...sockets, prefix]).exited;
   assert.equal(await share("first"), 0);
 
-  // A daemon fails requests until it has reconnected.
+  // After etcd restarts, a Vineyard daemon fails requests until it has reconnected, so retry.
   await stage.restart();
   let attempt = 0;
   await eventually("objects are shared again", async () => (await share(`later${attempt++}-`)) === 0 || undefined);

@@ -82,7 +82,7 @@ export async function checkVault(stage: Stage, installed: string): Promise<void>
     return { url: `${config.api_addr}/v1`, ...stage.start(join(installed, "bin", "vault"), args) };
   });
   assert.ok(first !== undefined && second !== undefined);
-  // The status of `sys/health` is the role: 200 active, 429 standby, 501 not initialized.
+  // The HTTP status of `sys/health` shows the server's state: 200 active, 429 standby, 501 not initialized.
   const reaches = (url: string, status: number) =>
     until(`${url} has status ${status}`, async () => (await request(`${url}/sys/health`)).status === status);
   for (const { url } of [first, second]) await reaches(url, 501);
@@ -127,7 +127,8 @@ export async function checkSeaweedFs(stage: Stage, installed: string): Promise<v
   ];
   stage.start(join(installed, "bin", "weed"), ["server", ...flags, ...portFlags]);
   const folder = `http://127.0.0.1:${ports[0]}/photos`;
-  // The first upload waits for a volume, after which the filer cancels later requests on that connection.
+  // Use a new connection for each request: the first upload waits for a volume, after which the SeaweedFS filer cancels later requests
+  // on the same connection.
   const headers = { Connection: "close" };
   const names = ["a", "b", "c"];
   for (const name of names)

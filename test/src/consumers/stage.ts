@@ -24,13 +24,16 @@ export interface Started {
   readonly child: ChildProcess;
   /** Resolves to the exit code, or to null after a signal. */
   readonly exited: Promise<number | null>;
-  /** Returns the end of the standard output so far. */
+  /** Returns the last part of what the process has written to stdout so far. */
   stdout(): string;
-  /** Returns the end of both output streams so far. */
+  /** Returns the last part of what the process has written to stdout and stderr so far. */
   readonly output: () => string;
 }
 
-/** Owns everything that one consumer's run creates, until `close`. */
+/**
+ * The test environment of one consumer: an etcd member, a client, a working directory and the consumer's processes. `close` cleans
+ * up all of them.
+ */
 export class Stage {
   readonly folder: string;
   readonly client: EtcdClient;
@@ -88,7 +91,7 @@ export class Stage {
     return join(this.folder, name);
   }
 
-  /** Starts a program whose working and home directory is the stage's. */
+  /** Starts a program with the stage's folder as its working directory and home directory. */
   start(program: string, args: readonly string[], variables: Readonly<Record<string, string>> = {}): Started {
     const env = { PATH: process.env["PATH"], HOME: this.folder, ...variables };
     const options = { cwd: this.folder, env, timeout: runTimeoutMs, outputLengthMax: outputKept };

@@ -10,7 +10,7 @@ interface Anchor {
   readonly compactRevision: string;
 }
 
-/** Remembers a hash and the last acknowledged compaction. */
+/** Remembers a HashKV result and the last acknowledged compaction, to check after a crash that the history has not changed. */
 export class HistoryAnchor {
   #anchor: Anchor | undefined;
   /** The revision of the latest acknowledged compaction. */
@@ -58,7 +58,8 @@ export class HistoryAnchor {
     const at = await read(this.#compacted);
     const complaints: string[] = [];
     if (below.code !== grpcOutOfRange) complaints.push(`revision ${this.#compacted - 1} is readable though compacted`);
-    // A compaction whose response was lost may have gone further, so "compacted" is the only acceptable error.
+    // A later compaction whose response was lost may have removed this revision too, so a "compacted" error is acceptable, but no
+    // other error.
     if (at.code !== undefined && at.code !== grpcOutOfRange)
       complaints.push(`Range at ${this.#compacted}: ${String(at)}`);
     return complaints;

@@ -23,7 +23,7 @@ export class LeaseClient {
     this.#random = random;
   }
 
-  /** Runs until `stopped` returns true, with one call in flight at a time. */
+  /** Grants and revokes leases until `stopped` returns true, with one call in flight at a time. */
   async run(client: EtcdClient, stopped: () => boolean): Promise<void> {
     while (!stopped()) {
       try {

@@ -93,7 +93,7 @@ class CrashRun {
     }
   }
 
-  /** Starts the server; now and then kills it while it starts, and starts it again. */
+  /** Starts the server. One time in eight, kills it during its startup and starts it again. */
   async #startServer(): Promise<ServerProcess> {
     for (;;) {
       const { binary, dataDir } = this.#plan;
@@ -123,7 +123,8 @@ class CrashRun {
     // `work` is awaited below. Until then, its rejection must not count as unhandled.
     work.catch(() => {});
 
-    // Wait for the run's first acknowledged write. On a slow machine, every kill could otherwise precede it, and test nothing.
+    // Wait for the run's first acknowledged write. Otherwise, on a slow machine, every kill could come before any write, and the run
+    // would test nothing.
     const hasWritten = async () => writers.some(({ acknowledged }) => acknowledged.length > 0) || undefined;
     if (this.#counts.writes === 0) await Promise.race([eventually("a write is acknowledged", hasWritten), work]);
 

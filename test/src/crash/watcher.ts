@@ -1,14 +1,14 @@
 /**
- * A watcher of the whole key space that survives crashes: it resumes one revision after the last it has seen, and
- * rebuilds the store from events alone. Every revision writes at least one key, so the revisions it sees must follow
- * each other without a gap, without a repetition, and never split across responses.
+ * A watcher of the whole key space that survives server crashes: it resumes one revision after the last it has seen, and rebuilds
+ * the store from events alone. Every revision writes at least one key, so the revisions that it sees must be consecutive, with no
+ * gap or repetition. No revision may be split across responses.
  */
 import type { EtcdClient, Message, Stream } from "../harness/index.ts";
 import type { Effect, KeyValue } from "./key-state.ts";
 
 const everything = Buffer.from([0]);
 
-/** One resuming watcher with its copy of the store. */
+/** A watcher that resumes after each restart of the server, and builds a copy of the store from its events. */
 export class Watcher {
   readonly #name: string;
   #stream: Stream | undefined;

@@ -40,7 +40,7 @@ async function crashed(count: number): Promise<{ writer: Writer; store: FakeStor
   return { writer, store };
 }
 
-test("reconcile() accepts an in-doubt operation whether or not it took effect", async () => {
+test("reconcile() accepts an operation that got no response, whether or not it took effect", async () => {
   const notDone = await crashed(50);
   assert.deepEqual(notDone.writer.reconcile(notDone.store.values), []);
   const done = await crashed(50);

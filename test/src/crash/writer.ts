@@ -1,20 +1,20 @@
 /**
- * A client that writes its own keys, one operation after the other, and remembers exactly what was acknowledged. Values
- * carry the writer's sequence number and are never used twice, so that a lost, repeated or invented write shows.
+ * A client that writes its own keys, one operation after the other, and remembers exactly what was acknowledged. Values carry the
+ * writer's sequence number and are never used twice, so that a lost, repeated or spurious write can be detected.
  */
 import type { EtcdClient, Message, SeededRandom } from "../harness/index.ts";
 import { type Acknowledged, applied, type Effect, sameValues } from "./key-state.ts";
 
 const keysOfWriter = 16;
 
-/** One writer. It outlives the server's crashes, and gets a new connection after each restart. */
+/** A client that writes its own keys. It outlives the server's crashes, and gets a new connection after each restart. */
 export class Writer {
   readonly name: string;
   readonly #random: SeededRandom;
   #sequence = 0;
   #values = new Map<string, string>();
   #lastRevision = 0;
-  /** The operation that has no response yet. Either all of its effects have happened, or none. */
+  /** The effects of the operation that has no response yet. Either all of them have happened, or none. */
   #inDoubt: readonly Effect[] | undefined;
   /** Acknowledged operations that have not been checked yet. */
   acknowledged: Acknowledged[] = [];
@@ -45,7 +45,10 @@ export class Writer {
     }
   }
 
-  /** Resolves the in-doubt operation from the stored content. Returns a violation unless the operation took effect fully or not at all. */
+  /**
+   * Determines from the stored content whether the operation that got no response took effect. Returns a violation if the content
+   * matches neither the state before that operation nor the state after it.
+   */
   reconcile(stored: ReadonlyMap<string, string>): string[] {
     const after = this.#inDoubt === undefined ? this.#values : applied(this.#values, this.#inDoubt);
     const isBefore = sameValues(stored, this.#values);

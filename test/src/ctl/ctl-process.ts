@@ -10,7 +10,10 @@ after(() => {
 
 /** A running command and its output so far. Disposing of it kills it and the job it has started. */
 export class CtlProcess extends Program {
-  /** Resolves to the exit code once no process holds the output open any more, the job's descendants included. */
+  /**
+   * Resolves to the exit code once every process that shares etcdctl's output, including its job and the job's descendants, has
+   * closed that output.
+   */
   readonly closed = this.exited.then(({ code }) => code);
 
   constructor(args: readonly string[]) {

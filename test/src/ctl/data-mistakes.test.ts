@@ -44,7 +44,7 @@ describe("mistakes with data commands", () => {
     assert.equal(stderr, "Warning: no key has this prefix\n");
   });
 
-  test("an empty export overwrites an earlier non-empty one only with --allow-empty", async (t) => {
+  test("an export with no keys overwrites an existing non-empty export file only with --allow-empty", async (t) => {
     const path = join(freshDirectory(t), "keys");
     await etcd.ctl(`export app/ -o ${path}`);
     const earlier = readFileSync(path);
@@ -82,7 +82,7 @@ describe("mistakes with data commands", () => {
     for (const line of ["get app/missing", "get a --prefix", "ls"]) assert.equal(await warningOf(line), "", line);
   });
 
-  test("the error for a misnamed source says how to name it", async (t) => {
+  test("diff and export explain the correct syntax when a source is specified in the wrong way", async (t) => {
     const dir = freshDirectory(t);
     mkdirSync(join(dir, "member", "store"), { recursive: true });
 

@@ -8,7 +8,10 @@ import { type ServerOptions, ServerProcess } from "../harness/index.ts";
 /** A running server, with a client and helpers that run `etcdctl` against it. */
 export type DataServer = Awaited<ReturnType<typeof startDataServer>>;
 
-/** Starts a server. Its `run` and `ctl` run an etcdctl command line, split at spaces. `ctl` asserts exit code 0 and returns stdout. */
+/**
+ * Starts a server. The result's `run` and `ctl` methods run an etcdctl command line, split at spaces, against it. `ctl` asserts
+ * exit code 0 and returns stdout.
+ */
 export async function startDataServer(options: ServerOptions) {
   const server = await ServerProcess.start(options);
   const client = new EtcdClient({ endpoints: server.endpoint });

@@ -32,7 +32,7 @@ function beforeRequest(
   );
 }
 
-/** The server of the group of tests that is running. */
+/** The server that the currently running group of tests uses. */
 let etcd: DataServer;
 
 function useServer(binary: string): void {
@@ -113,7 +113,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       }
     });
 
-    test("a value too large for a transaction is imported only with --allow-unguarded, and a concurrent write wins", async (t) => {
+    test("a value too large for a transaction is imported only with --allow-unguarded, which still preserves a concurrent write", async (t) => {
       const key = "k".repeat(200);
       const file = `${key}: ${"x".repeat(requestBytesMax - 250)}`;
 
@@ -176,7 +176,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal(await etcd.ctl("ls l/small/ -w json"), '{"prefix":"l/small/a/","keys":1}\n');
     });
 
-    test("an export reads one revision despite concurrent deletes, has mode 0600, and survives a later failed export", async (t) => {
+    test("an export is consistent despite concurrent deletes, and its file has mode 0600 and survives a later failed export", async (t) => {
       const dir = freshDirectory(t);
       const path = join(dir, "keys.jsonl");
       await etcd.ctl("import -", numberedMap("e/", 100));
@@ -275,7 +275,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal(await etcd.ctl("--user app:pw ls x/"), "x/a\n");
       assert.match(await etcd.ctl("--user app:pw import - --prune --prefix x/", "x/b: 1"), /1 deleted/);
 
-      // The password prompt must not end up in the export.
+      // Without a password in --user, etcdctl prompts for one. That prompt must not end up in the export.
       const exported = await etcd.ctl("--user app export s", "pw\n");
       assert.match(exported, /"ttl":600/);
       assert.equal(await etcd.ctl("--user app:pw diff -", exported), "");

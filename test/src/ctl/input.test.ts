@@ -94,7 +94,7 @@ test("lease keep-alive with a TTL of one year sends one renewal and then waits, 
   assert.deepEqual([keeper.stdout, keeper.stderr], ["lease 0000000000000007 keepalived with TTL(31536000)\n", ""]);
 });
 
-test("a program that cannot be started fails the lock command with a message", async () => {
+test("etcdctl lock fails with a fork/exec error and releases the lock if its program cannot be started", async () => {
   const { code, stderr } = await runInProcess({ args: ["--endpoints", server.endpoint, "lock", "name", ""] });
   assert.deepEqual(
     [

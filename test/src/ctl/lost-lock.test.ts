@@ -32,7 +32,7 @@ async function lastLease(name: string, count: number): Promise<bigint> {
 
 describe("a lock or an election that is lost", { concurrency: true }, () => {
   test(
-    "a revoked lease stops the job and its children, and etcdctl exits with 1 although the job exits with 0",
+    "if a lock's lease is revoked, etcdctl lock stops the job and its children, and exits with 1 although the job exits with 0",
     options,
     async () => {
       using holder = start("lock", "--ttl=600", "revoked", ...job);
@@ -44,7 +44,7 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     },
   );
 
-  test("deleting the lock's key kills a job that ignores SIGTERM", options, async () => {
+  test("if the lock's key is deleted, etcdctl lock kills a job that ignores SIGTERM", options, async () => {
     using holder = start(
       "lock",
       "--ttl=600",
@@ -60,7 +60,7 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
     assert.match(holder.stderr, /^Error: session expired: key "deleted\/[0-9a-f]+" was deleted\n$/);
   });
 
-  test("the job is stopped when the lease cannot be renewed within its TTL", options, async (t) => {
+  test("etcdctl lock stops its job when the lease cannot be renewed within its TTL", options, async (t) => {
     const own = await ServerProcess.start({ binary });
     t.after(() => own.stop());
     using holder = new CtlProcess(["--endpoints", own.endpoint, "lock", "--ttl=4", "alone", ...job]);
@@ -85,7 +85,7 @@ describe("a lock or an election that is lost", { concurrency: true }, () => {
   });
 
   test(
-    "an interrupted waiter leaves the queue, and the next job starts once the holder has gone",
+    "an etcdctl lock that is interrupted while waiting leaves the queue, and the next waiter's job starts once the holder exits",
     options,
     async () => {
       using holder = start("lock", "--ttl=600", "queue");

@@ -1,4 +1,4 @@
-/** The commands of etcdctl that read a member's HTTP pages, against a member that requires client certificates. */
+/** Tests the etcdctl commands that use a member's plain HTTP endpoints, against a member that requires client certificates. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,7 +34,7 @@ after(async () => {
   rmSync(dir, { recursive: true });
 });
 
-test("cluster-health of API 2 presents the client certificate to each member", { skip }, async () => {
+test("the v2 command etcdctl cluster-health presents the client certificate to each member", { skip }, async () => {
   const tls = ["--ca-file", pem("ca"), "--cert-file", pem("client"), "--key-file", pem("client-key")];
   const args = ["--endpoints", `https://${endpoint}`, ...tls, "cluster-health"];
 

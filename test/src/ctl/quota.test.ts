@@ -32,7 +32,7 @@ test("top counts the watches of all members; a Go etcd learner blocks new quotas
   const cluster = new ProcessCluster();
   t.after(() => cluster.stop());
   for (const name of ["m1", "m2"]) await cluster.plan(name);
-  // The Go etcd on PATH may be as old as 3.4.
+  // Use `--compat 3.4`, because the Go etcd on PATH, which joins the cluster later, may be as old as 3.4.
   const flags = ["--compat", "3.4", "--log-level", "warn"];
   await Promise.all(cluster.members.map((member) => cluster.run(member, "new", { flags })));
   const [first, second] = cluster.members.map(endpointOf) as [string, string];
@@ -140,7 +140,7 @@ function watchOf(key: string): WatchCreateRequest {
   return WatchCreateRequest.create({ key: new TextEncoder().encode(key) });
 }
 
-/** Uses up alice's read bytes and watches, and checks that gRPC and JSON share her budget. */
+/** Uses up alice's rate limits on read bytes and watches, and checks that gRPC and JSON requests count toward the same limits. */
 async function checkLimits(endpoint: string): Promise<void> {
   using alice = new EtcdClient({ endpoints: endpoint, auth: { username: "alice", password: "pw" } });
   await alice.get("a");

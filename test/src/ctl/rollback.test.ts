@@ -109,7 +109,7 @@ for (const binary of [ownBinary, "etcd"]) {
       await Promise.all(Array.from({ length: 40 }, (_, i) => etcd.put(`d/${i}`, "old")));
       const revision = await etcd.put("d/z", "old");
       await etcd.remove("d/");
-      // The first write of the rollback triggers a write to the key that it restores last.
+      // Race with the rollback: as soon as it writes its first key, write to the key that it restores last.
       const watch = etcd.client.stream(services.Watch.Watch);
       await watch.send({ createRequest: WatchCreateRequest.create({ key: bytes("d/0") }) });
       const responses = watch[Symbol.asyncIterator]();

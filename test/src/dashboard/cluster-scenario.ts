@@ -1,4 +1,7 @@
-/** Kills the leader of three members. The page must report it at once, and still show the event when it is opened later. */
+/**
+ * Dashboard scenario that kills the leader of three members. The page must report the loss at once, and a page that is opened
+ * later must still show the event.
+ */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { type ClusterMember, eventually, ProcessCluster } from "../harness/index.ts";
@@ -65,7 +68,7 @@ async function showsPuts(page: Page, member: ClusterMember): Promise<void> {
   await page.getByRole("link", { name: "Graphs", exact: true }).click();
   await page.getByRole("button", { name: member.name }).click();
   await page.getByRole("button", { name: "2 minutes" }).click();
-  // While the pointer is over the graph, its caption also shows the time.
+  // Match only the start of the graph's name, because its caption also shows the time while the pointer is over it.
   const graph = page.getByRole("figure", { name: /^Requests per second/ });
   const legend = graph.getByRole("listitem").filter({ hasText: "put" });
 

@@ -1,4 +1,7 @@
-/** A user who may write one prefix reads Kubernetes objects, restores a version, and exports and imports keys. */
+/**
+ * Dashboard scenario in which a user with write access to one prefix reads Kubernetes objects, restores a version of a key, and
+ * exports and imports keys.
+ */
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import type { Page } from "playwright-core";

@@ -1,4 +1,7 @@
-/** Another website in the same browser can neither write to the member nor read from it, under any host name. */
+/**
+ * Dashboard scenario that checks that another website in the same browser can neither write to the member nor read from it, under
+ * any host name.
+ */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -37,7 +40,10 @@ export const foreignSiteScenario: Scenario = {
   },
 };
 
-/** Runs in the other site's page. Returns "sent" for each `fetch` that resolved, and "refused" for each that rejected. */
+/**
+ * Runs in a page of another website, and sends requests to the member. Returns "sent" for each `fetch` that resolved, and
+ * "refused" for each that rejected.
+ */
 async function attack({ api, key: stolen }: { api: string; key: string }): Promise<string[]> {
   const body = JSON.stringify({ key: stolen, value: stolen });
   const json = { "Content-Type": "application/json" };

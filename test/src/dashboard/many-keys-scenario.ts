@@ -1,6 +1,7 @@
 /**
- * With very many keys, the page must load and draw only the visible rows; the test counts them. The first paint and the
- * longest pause are reported as CPU time of Chromium's main thread, but not checked, because machines differ too much.
+ * Dashboard scenario with very many keys. It counts rows, to check that the page loads and draws only the visible ones. The time
+ * to the first paint and the longest pause are reported as CPU time of Chromium's main thread, but not checked, because machines
+ * differ too much.
  */
 import assert from "node:assert/strict";
 import type { CDPSession, Page } from "playwright-core";
@@ -20,7 +21,7 @@ const rowsInNextFrame = `new Promise((resolve) => requestAnimationFrame(() => se
   .then(() => document.querySelectorAll("[role=treeitem]").length)`;
 const putsPerTxn = 128;
 const txnsAtOnce = 32;
-/** The number of consecutive key numbers that map to one folder. */
+/** Number of consecutively numbered keys whose numbers map to the same folder. */
 const perFolder = 1_000;
 
 export const manyKeysScenario: Scenario = {
@@ -31,7 +32,8 @@ export const manyKeysScenario: Scenario = {
     try {
       await fill(client, keyCount);
       for (const place of ["#keys/v3", "#keys/v3?prefix=flat"]) {
-        // CPU time counts only once profiling is on. Turn it on in another page of this server, whose thread the dashboard then reuses.
+        // CPU time is counted only once profiling is on. So first open another URL of this server and turn profiling on there. The
+        // dashboard then reuses that page's thread.
         const watched = await openPage(browser, `http://${server.endpoint}/version`);
         const { page } = watched;
         const time = await openThreadTime(page);
@@ -57,7 +59,7 @@ export const manyKeysScenario: Scenario = {
   },
 };
 
-/** Puts half of the keys into folders, and half at the top level. */
+/** Writes `keyCount` keys, half of them in folders and half at the top level. */
 async function fill(client: EtcdClient, keyCount: number): Promise<void> {
   const nameOf = (at: number) =>
     at % 2 === 0 ? `flat${String(at).padStart(8, "0")}` : `tree/${Math.floor(at / perFolder)}/${at}`;

@@ -9,7 +9,7 @@ const workMs = 100_000;
 const roundMs = 50;
 const services = ["billing", "catalogue", "search", "sessions", "shipping"];
 
-/** The browser, the server, and the folder for the pictures. */
+/** The browser, the server binary, and the folder for the screenshots. */
 export interface ShotParts {
   readonly browser: Browser;
   readonly binary: string;

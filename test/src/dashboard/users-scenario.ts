@@ -1,4 +1,7 @@
-/** With authentication, the page requires a login and shows only what the user may see. The root user can manage users and roles. */
+/**
+ * Dashboard scenario with authentication: the page requires a login and shows only what the user may see. The root user can manage
+ * users and roles.
+ */
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { EtcdClient, ServerProcess } from "../harness/index.ts";

@@ -10,7 +10,7 @@ export const chartDir = join(deployDir, "helm/etcd-ts");
 
 const addresses = `tls.extraIPs={${[0, 1, 2, 3, 4].map(addressOf).join()}}`;
 
-/** The release `etcd` in a namespace of its own. */
+/** A Helm release of the chart, named `etcd`, in its own Kubernetes namespace. */
 export class ChartRelease {
   readonly pods: LocalPods;
   readonly #api: ApiServer;
@@ -100,7 +100,8 @@ export class ChartRelease {
     const write = async () => {
       while (isChanging) {
         const key = `written/${written.length}`;
-        // Retry once, because a removed leader may drop a request. The retry's timeout outlasts an election, but not a lost quorum.
+        // Retry once, because a leader that is being removed may drop a request. The timeout is long enough for an election, so the
+        // retry fails only if quorum is lost.
         const put = () => this.pods.etcdctl(0, "put", key, "value", "--command-timeout=20s");
         await put().catch(put);
         written.push(key);

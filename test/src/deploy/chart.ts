@@ -1,4 +1,4 @@
-/** Installs the Helm chart into a real kube-apiserver, and runs its pods as local processes through an operator's tasks and mistakes. */
+/** Installs the Helm chart into a real kube-apiserver, runs its pods as local processes, and tests common operator tasks and mistakes. */
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
@@ -101,7 +101,8 @@ async function scale(release: ChartRelease): Promise<string[]> {
     await release.helm("replicas=3");
     assert.deepEqual(await Promise.all([pods.delete(3), pods.delete(4)]), [0, 0]);
     await release.expectVoters(3);
-    // Pod 3 still has the data of the member that was removed. After it has rejoined, kill it and scale down while it is dead.
+    // Pod 3's volume still has the data of its removed member. Scale up so that it rejoins, then kill it and scale down while it is
+    // down.
     await release.helm("replicas=4");
     await release.grow([3], 4);
     await pods.kill(3);
@@ -130,7 +131,10 @@ async function expectHealthy({ pods }: ChartRelease): Promise<string> {
   return until("doctor finds nothing", () => pods.etcdctl(0, "doctor", "--skip=fsync"));
 }
 
-/** Checks that a new pod still joins after being killed right after it became a learner, and again while the cluster is down. */
+/**
+ * Checks that a new pod still joins the cluster after it is killed twice: right after it became a learner, and again while the
+ * cluster is down.
+ */
 async function joinAfterFailures(release: ChartRelease): Promise<void> {
   const { pods } = release;
   await release.setSecret("root", { password: "old" });

@@ -54,8 +54,8 @@ export class DirectWriter {
   }
 
   /**
-   * Returns the number of bytes the kernel accepted. Errors (full buffer, broken connection) return 0: the stream write
-   * that follows hits them again and handles them.
+   * Writes to the file descriptor, and returns the number of bytes that the kernel accepted. Returns 0 on an error (full buffer,
+   * broken connection), because the stream write that follows gets the same error and handles it.
    */
   #offer(bytes: Uint8Array): number {
     try {
@@ -72,16 +72,18 @@ export class DirectWriter {
 export function writeToStream(socket: Socket, bytes: Uint8Array): boolean {
   if (!socket.writable) return true;
 
-  // If an earlier write is unfinished, the socket retains this chunk until the peer reads, which may take long.
+  // If an earlier write is unfinished, the socket retains this chunk until the peer reads, which may take long. `retainable` keeps the
+  // chunk from holding a much larger buffer in memory for that time.
   const chunk = socket.writableLength > 0 ? retainable(bytes) : bytes;
 
-  // Node counts the chunk against the high-water mark even if the kernel accepted all of it synchronously.
+  // Report backpressure only if data is really buffered, because Node counts the chunk against the high-water mark even if the kernel
+  // accepted all of it synchronously.
   return socket.write(Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length)) || socket.writableLength === 0;
 }
 
 /**
- * Passes everything a socket reads to `onChunk`, starting with any unshifted bytes. The receiver owns each chunk.
- * `onChunk` returns false while it has paused the socket. The socket must have no other `data` listener.
+ * Passes everything a socket reads to `onChunk`, starting with any bytes that were put back with `unshift`. `onChunk` owns each
+ * chunk, and must return false if it has paused the socket. The socket must have no other `data` listener.
  */
 export function readDirectly(socket: Socket, onChunk: (chunk: Uint8Array) => boolean): void {
   let hasTried = false;

@@ -3,7 +3,7 @@ import { performance } from "node:perf_hooks";
 import * as timers from "node:timers";
 import type { WireClock } from "../http2/index.ts";
 
-// Capture the real timer functions. Under a test framework's fake timers, no request would ever be flushed.
+// Capture the real timer functions, because with a test framework's fake timers, no request would ever be flushed.
 const { clearTimeout, setImmediate, setTimeout } = timers;
 
 const roundCountMax = 8;
@@ -42,7 +42,10 @@ export class NodeClock implements WireClock {
     this.#schedule();
   }
 
-  /** Same as `endOfTurn`: a callback queued while the turn is ending runs in a later round of the same turn. */
+  /**
+   * Same as `endOfTurn`, because this clock runs a callback queued while the event loop turn is ending in a later round of the
+   * same turn.
+   */
   afterTurn(run: () => void): void {
     this.endOfTurn(run);
   }

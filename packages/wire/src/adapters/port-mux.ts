@@ -1,6 +1,6 @@
 /**
- * Detects the protocol of an accepted socket, by ALPN if negotiated and otherwise from the first bytes, and passes the
- * socket to a handler with those bytes unshifted. A socket whose protocol is not detected in time is destroyed.
+ * Detects the protocol of an accepted socket, by ALPN if negotiated and otherwise from the first bytes. It puts those bytes back
+ * with `unshift`, and passes the socket to the protocol's handler. A socket whose protocol is not detected in time is destroyed.
  */
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
@@ -9,9 +9,12 @@ import { NodeByteStream } from "./node-byte-stream.ts";
 
 /** Handlers for accepted sockets, one per protocol. */
 export interface PortMuxTargets {
-  /** Receives an HTTP/2 connection with no bytes consumed. */
+  /** Called with each HTTP/2 connection. The stream starts at the connection's first byte. */
   readonly onHttp2: (stream: ByteStream) => void;
-  /** Receives an HTTP/1.1 connection with no bytes consumed. Serve it with `httpServer.emit("connection", socket)`. */
+  /**
+   * Called with each HTTP/1.1 connection. The socket starts at the connection's first byte. Serve it with
+   * `httpServer.emit("connection", socket)`.
+   */
   readonly onHttp1: (socket: Socket) => void;
   /** Timeout for receiving enough bytes to detect the protocol. */
   readonly sniffDeadlineMs: number;
@@ -46,7 +49,7 @@ function sniffSocket(socket: Socket, targets: PortMuxTargets): void {
     socket.unshift(seen);
     if (protocol === "http2") targets.onHttp2(new NodeByteStream(socket, targets));
     else targets.onHttp1(socket);
-    // The handler has attached its listeners, which receive the unshifted bytes first.
+    // Resume only after the handler has attached its listeners, so that they receive the bytes that were put back with `unshift`.
     socket.resume();
   };
   const onEnd = () => socket.destroy();

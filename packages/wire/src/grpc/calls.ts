@@ -31,8 +31,8 @@ export interface UnaryCall extends ServerCall {
   /** Sends the response. Do not modify the message afterwards: it may be queued until flow control allows it. */
   reply(message: Uint8Array, trailers?: Metadata): void;
   /**
-   * Sends a response of `sizeBytes` bytes. `encode` is called synchronously and writes them to the output buffer at
-   * `offset`.
+   * Sends a response of `sizeBytes` bytes. `encode` is called synchronously, and must write the bytes into the output buffer at
+   * the offset that it is given.
    */
   replyWith(sizeBytes: number, encode: EncodeMessage): void;
   /**
@@ -67,7 +67,7 @@ export interface StreamCall extends ServerCall {
   sendHeaders(metadata?: Metadata): void;
   /** Queues a message, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   send(message: Uint8Array): boolean;
-  /** Like `send`, but `encode` is called synchronously and writes the `sizeBytes` bytes of the message at `offset`. */
+  /** Like `send`, but calls `encode` synchronously to write the `sizeBytes` bytes of the message into the buffer that it is given. */
   sendWith(sizeBytes: number, encode: EncodeMessage): boolean;
   /** Like `send`, but takes `count` concatenated messages that each already have gRPC's 5-byte prefix. */
   sendFramed(frames: Uint8Array, count: number): boolean;
@@ -81,8 +81,9 @@ export interface StreamCall extends ServerCall {
   /** Calls `run` each time the queue drains after `send` returned false. */
   onWritable(run: () => void): void;
   /**
-   * Enables extra backpressure: `sendFramed` returns false, for at most 100 ms, if it sent small messages and the client has over
-   * half a flow-control window unread. Use it in handlers that can batch their pending messages.
+   * Enables extra backpressure: after sending small messages, `sendFramed` returns false if the client has more than half a
+   * flow-control window of unread data. This backpressure lasts at most 100 ms. Use it in handlers that can batch their pending
+   * messages.
    */
   limitUnread(): void;
   /**
@@ -92,7 +93,7 @@ export interface StreamCall extends ServerCall {
   limitStalls(): void;
   /** Ends the call after the queued messages. The default status is OK. */
   end(status?: GrpcStatus): void;
-  /** Pauses message delivery. Stream flow control slows the client without affecting other calls. */
+  /** Pauses message delivery. Per-stream flow control then slows the client without affecting other calls. */
   pauseReading(): void;
   /** Resumes message delivery after `pauseReading`. */
   resumeReading(): void;

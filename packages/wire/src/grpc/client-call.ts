@@ -50,7 +50,10 @@ export abstract class GrpcClientCall extends MessageReceiver {
     this.giveUp(GrpcCode.cancelled, "context canceled");
   }
 
-  /** Ends the call locally with the given status. A call without a stream ID was never sent, so it is unprocessed. */
+  /**
+   * Ends the call locally with the given status. By default, a call without a stream ID is reported as not processed by the
+   * server, because it was never sent.
+   */
   giveUp(code: number, message: string, isUnprocessed = this.id === 0): void {
     this.endWith({ code, message, trailers: Metadata.empty, isUnprocessed });
   }

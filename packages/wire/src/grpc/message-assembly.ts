@@ -17,7 +17,7 @@ const initialSizeBytes = 4096;
 export class MessageAssembly {
   /** The compressed flag; valid once the prefix is complete. */
   flag = 0;
-  /** Announced size of the message, or -1 until the prefix is complete. */
+  /** Size of the message in bytes according to its gRPC prefix, or -1 until the prefix is complete. */
   sizeBytes = -1;
   #body: Uint8Array = new Uint8Array(0);
   #filled = 0;

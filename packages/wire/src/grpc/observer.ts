@@ -16,7 +16,7 @@ export interface WireObserver {
   onTraffic(receivedBytes: number, sentBytes: number): void;
 }
 
-/** Details of a call, passed to a `WireObserver`. Read them synchronously. */
+/** Details of a call, passed to a `WireObserver`. The observer must read them before its callback returns. */
 export interface HandledCall {
   /** Start time of the call, on the server's clock. */
   readonly startedMs: number;
@@ -26,7 +26,7 @@ export interface HandledCall {
   readonly message: Uint8Array | undefined;
   /** The label that the handler of a unary call set, if any. */
   readonly observedAs?: string | undefined;
-  /** Size of a unary call's response; 0 if there is none. */
+  /** Size in bytes of a unary call's response; 0 if there is none. */
   readonly answerBytes: number;
 }
 

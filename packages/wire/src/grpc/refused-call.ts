@@ -1,6 +1,6 @@
 /**
- * The stream of a request rejected without a handler: not gRPC, malformed metadata, or an unknown path. It only waits
- * for the peer to stop sending.
+ * The stream of a request that is rejected before it reaches a handler, because it is not gRPC, has malformed metadata, or has an
+ * unknown path. The stream only waits for the peer to stop sending.
  */
 import { Http2Stream } from "../http2/index.ts";
 

@@ -16,7 +16,7 @@ import { prefixSize } from "./message-assembly.ts";
 
 const dataFrame = typeAndFlags(FrameType.data, 0);
 const lastDataFrame = typeAndFlags(FrameType.data, Flag.endStream);
-/** Output buffer size above which it is written immediately, without waiting for the end of the turn. */
+/** Size of the output buffer above which the buffer is written immediately, without waiting for the end of the event loop turn. */
 export const flushSizeBytes = 512 * 1024;
 
 /** Returns the size in bytes of the DATA frame that carries a message of `messageSize` bytes. */

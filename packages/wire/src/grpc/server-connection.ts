@@ -44,7 +44,7 @@ export interface ServerConnectionOptions extends ConnectionOptions {
 
 /** A parsed header block: a routed gRPC call, a plain HTTP request, or a rejection. */
 interface Request {
-  /** The HTTP method, target and headers. Set only for a non-gRPC request on a connection with an HTTP service. */
+  /** The HTTP method, target and headers. Set only for a non-gRPC request on a connection that has an HTTP service. */
   readonly httpHead?: HttpHead | undefined;
   readonly head: RequestFields | undefined;
   readonly route: Route | undefined;
@@ -69,7 +69,8 @@ export class GrpcServerConnection implements ConnectionRole, MessageIntake {
     this.codecs = shared.codecs;
     this.messageSizeMax = options.limits.messageSizeMax;
     this.connection = new Http2Connection(this, options);
-    // On a port shared with HTTP, Go servers serve TLS connections with net/http, which enforces no ping policy.
+    // Disable the ping policy for TLS connections on a port shared with HTTP, because Go etcd serves those with net/http, which has no
+    // such policy.
     this.connection.inbound.pings.isLifted = options.http !== undefined && options.stream.peer.tls !== undefined;
     this.writer = new ReplyWriter(this.connection);
   }

@@ -91,7 +91,8 @@ export class GrpcStreamCall extends GrpcServerCall implements StreamCall {
     if (this.isAnswered) return false;
     assert(bytes.length <= this.#missingBytes, "a message is longer than announced");
     this.#missingBytes -= bytes.length;
-    // The queued part is copied, so that a view does not keep a large buffer alive for a stalled reader.
+    // `areLent` makes `sendBytes` copy the part that it queues, so that a view does not keep a large buffer alive for a stalled
+    // reader.
     sendBytes(this, bytes, { areLent: true });
     return this.#noteRoom(this.queue === undefined);
   }

@@ -37,7 +37,10 @@ export class HpackDecoder {
     this.#table = new DynamicTable(options.tableSizeMax);
   }
 
-  /** Decodes the block in `bytes[start, end)`; undefined means the connection's compression state is lost. */
+  /**
+   * Decodes the header block in `bytes[start, end)`. Returns undefined on a decoding error, after which the connection's HPACK
+   * state is unusable.
+   */
   decode(bytes: Uint8Array, start: number, end: number): HeaderBlock | undefined {
     const known = this.#cache.find(bytes, start, end);
     if (known !== undefined) return known;
@@ -86,7 +89,7 @@ export class HpackDecoder {
       if (field !== undefined) this.#insert(field);
       return field;
     }
-    // A size update is allowed at the beginning of a block only.
+    // A dynamic table size update is allowed only at the beginning of a header block.
     if (first >= 0x20) return this.#fail();
     return this.#literal(0x0f);
   }

@@ -35,7 +35,10 @@ export class DynamicTable {
     return this.#ring[(this.insertedCount - 1 - age) & (this.#ring.length - 1)];
   }
 
-  /** Inserts a field, evicting the oldest until it fits. A field larger than the table empties it and returns false. */
+  /**
+   * Inserts a field, evicting the oldest fields until it fits. If the field is larger than the table's capacity, empties the table
+   * and returns false.
+   */
   insert(field: HeaderField): boolean {
     this.#shrinkTo(this.#capacityBytes - field.sizeBytes);
     if (field.sizeBytes > this.#capacityBytes) return false;

@@ -26,7 +26,7 @@ export class HpackEncoder {
     this.#table = new DynamicTable(initialTableSizeBytes, (field) => this.#positions.delete(keyOf(field)));
   }
 
-  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE; the next block announces a smaller table. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. If that shrinks the dynamic table, the next header block announces the new size. */
   limitTable(sizeBytes: number): void {
     if (sizeBytes >= this.#table.capacityBytes) return;
     this.#table.resize(sizeBytes);
@@ -42,7 +42,7 @@ export class HpackEncoder {
     this.generation++;
   }
 
-  /** Appends a field. With `repeats` it is added to the dynamic table, and later occurrences take one octet. */
+  /** Appends a header field. If `repeats` is true, the field is added to the dynamic table, so that later occurrences take one octet. */
   field(output: OutputBuffer, field: HeaderField, repeats: boolean): void {
     const index = this.#indexOf(field);
     if (index > 0) {

@@ -8,7 +8,7 @@ import type { HeaderField } from "./header-field.ts";
 export class HeaderBlock {
   /** The decoded fields. The list is truncated if `isTooLarge` is set. */
   readonly fields: readonly HeaderField[];
-  /** Whether the fields exceeded the decoder's list limit (sizes as in RFC 7541 section 4.1). */
+  /** Whether the total size of the fields, counted as in RFC 7541 section 4.1, exceeded the decoder's `listSizeMax`. */
   readonly isTooLarge: boolean;
   /** Cache slot in which the layer above stores data derived from the fields. */
   memo: unknown = undefined;

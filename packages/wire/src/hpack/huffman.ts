@@ -58,7 +58,10 @@ function codeTree(): Int32Array {
 const noSymbol = 0x1ff;
 const failed = -1;
 
-/** The decoder's transitions. `steps[16 * node + nibble]` has the next node in its low nine bits, and any decoded symbol above. */
+/**
+ * The transition table of the Huffman decoder. `steps[16 * node + nibble]` has the next node in its low nine bits, and the decoded
+ * symbol, if any, in the higher bits.
+ */
 const steps = nibbleSteps();
 
 function nibbleSteps(): Int32Array {
@@ -84,7 +87,10 @@ function stepFrom(start: number, nibble: number): number {
   return node | (symbol << 9);
 }
 
-/** For each tree node, 1 if a string may end there. Valid padding has fewer than eight bits, all ones. */
+/**
+ * For each node of the Huffman tree, 1 if an encoded string may end at that node. The bits that lead there must be valid padding:
+ * fewer than eight bits, all ones.
+ */
 const mayEnd = paddingNodes();
 
 function paddingNodes(): Uint8Array {
@@ -103,8 +109,8 @@ export function huffmanDecodedSizeMax(sizeBytes: number): number {
 }
 
 /**
- * Decodes `bytes[start, end)` into `output` from offset 0 and returns the number of octets, or -1 when the code is
- * invalid. `output` must hold `huffmanDecodedSizeMax(end - start)`.
+ * Decodes `bytes[start, end)` into `output` from offset 0, and returns the number of decoded octets, or -1 if the input is not
+ * valid Huffman code. `output` must have room for `huffmanDecodedSizeMax(end - start)` octets.
  */
 export function decodeHuffman(input: { bytes: Uint8Array; start: number; end: number }, output: Uint8Array): number {
   const bytes = input.bytes;

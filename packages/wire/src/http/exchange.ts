@@ -14,8 +14,8 @@ export interface HttpService {
 export interface HttpExchange {
   readonly head: HttpHead;
   /**
-   * The complete body, as a view that stays valid. `"too large"` if it exceeds `bodySizeMax`; the rest is then
-   * discarded.
+   * The complete request body, as a view that stays valid. If the body exceeds `bodySizeMax`, this is `"too large"`, and the rest
+   * of the body is discarded.
    */
   readonly body: Uint8Array | "too large";
   readonly peer: PeerInfo;
@@ -25,7 +25,7 @@ export interface HttpExchange {
   onCancel(run: () => void): void;
   /** Whether `begin` has already sent the response headers. */
   readonly hasHead: boolean;
-  /** Sends the status and headers. With `isWhole` the response ends there, without a body. */
+  /** Sends the status and headers. If `isWhole` is true, this also ends the response, which has no body. */
   begin(status: number, fields: readonly OutgoingField[], isWhole: boolean): void;
   /** Queues body bytes, which must not be modified afterwards. Returns false on backpressure: wait for `onWritable`. */
   write(bytes: Uint8Array): boolean;

@@ -100,7 +100,7 @@ describe("a non-gRPC request", () => {
       assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.protocolError]]);
     });
 
-  it("a client that has sent a non-gRPC request is exempt from the ping rate limit", () => {
+  it("a client that has sent a non-gRPC request is exempt from gRPC's minimum ping interval", () => {
     const link = start();
     link.peer.headers(1, page, true);
     link.settle();

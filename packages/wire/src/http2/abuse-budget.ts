@@ -25,7 +25,7 @@ export class AbuseBudget {
     return true;
   }
 
-  /** Refunds tokens for useful work, up to the burst size. */
+  /** Adds tokens to the budget as a reward for useful work. The total never exceeds the burst size. */
   earn(tokens: number): void {
     this.#tokens = Math.min(this.#burst, this.#tokens + tokens);
   }

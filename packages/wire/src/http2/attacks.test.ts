@@ -271,7 +271,7 @@ describe("memory limits", () => {
     for (let count = 0; count < 200; count++) {
       link.peer.headers(2 * count + 1);
       link.peer.message(2 * count + 1, message);
-      // Deliver only the peer's writes.
+      // Deliver the peer's writes to the server, but not the server's responses to the peer.
       link.peerEnd.deliver();
     }
     assert.equal(link.serverEnd.isPaused, true);
@@ -417,7 +417,7 @@ describe("timeouts", () => {
     link.peer.headers(1);
     link.peer.message(1, new Uint8Array(10_000));
     link.peerEnd.end();
-    // Deliver only the peer's writes.
+    // Deliver the peer's writes to the server, but not the server's responses to the peer.
     link.peerEnd.deliver();
     assert.deepEqual([link.server.connectionCount, link.serverEnd.isDestroyed], [0, false]);
     link.clock.advance(4_900);

@@ -20,8 +20,8 @@ export interface ByteStream {
   /** Writes bytes and takes ownership of them. Returns false on backpressure: wait for `onDrain`. */
   write(bytes: Uint8Array): boolean;
   /**
-   * Number of written bytes that the stream still references. When it is 0 the engine reuses the arrays of earlier
-   * writes, which saves an allocation per write. Omit it if unknown.
+   * Number of written bytes that the stream still references. When it is 0, `Http2Connection` reuses the arrays of earlier writes,
+   * which saves an allocation per write. Omit it if unknown.
    */
   readonly bufferedBytes?: number;
   /** Closes the sending side after flushing pending writes. */
@@ -65,7 +65,7 @@ export interface PeerCertificate {
   readonly uris: readonly string[];
 }
 
-/** Time source and scheduler of the engine. The etcd server's `Clock` implements it. */
+/** The clock and scheduler that the HTTP/2 implementation uses. The etcd server's `Clock` implements this interface. */
 export interface WireClock {
   /** Returns monotonic time in milliseconds. */
   nowMs(): number;
@@ -73,6 +73,6 @@ export interface WireClock {
   setTimer(delayMs: number, run: () => void): { cancel(): void; unref?(): void };
   /** Calls `run` once after the current event loop turn has processed its input. */
   endOfTurn(run: () => void): void;
-  /** Calls `run` once after the current turn's `endOfTurn` callbacks and all the work they triggered. */
+  /** Calls `run` once, after the `endOfTurn` callbacks of the current event loop turn and all the work that they triggered. */
   afterTurn(run: () => void): void;
 }

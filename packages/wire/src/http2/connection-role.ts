@@ -3,16 +3,19 @@ import type { HeaderBlock } from "../hpack/index.ts";
 import type { Http2Stream } from "./stream.ts";
 
 /**
- * Creates the streams of a connection and receives its lifecycle events. A server can implement the methods marked
- * "Client" as no-ops, and vice versa.
+ * The client or server logic on top of an HTTP/2 connection: it creates the streams and receives the connection's lifecycle
+ * events. A server can implement the methods marked "Client" as no-ops, and vice versa.
  */
 export interface ConnectionRole {
   readonly isServer: boolean;
-  /** Server: returns a stream for the request `block`, or undefined after rejecting it with `refuse`. */
+  /**
+   * Servers only. Returns a new stream for the request whose headers are `block`, or undefined after rejecting the request with
+   * `refuse`.
+   */
   openStream(id: number, block: HeaderBlock): Http2Stream | undefined;
-  /** Client: called when another stream may be available, after the peer's SETTINGS or the end of a stream. */
+  /** Clients only. Called when it may be possible to open another stream: after the peer's SETTINGS, or when a stream ends. */
   onCapacity(): void;
-  /** Client: called when no more streams can be opened, after GOAWAY or when stream IDs run out. */
+  /** Clients only. Called when no more streams can be opened, after GOAWAY or when stream IDs run out. */
   onGoAway(): void;
   /** Called once, when the connection has ended and before its streams are reset. */
   onClosed(reason: string): void;

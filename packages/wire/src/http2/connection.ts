@@ -1,10 +1,10 @@
 /**
- * An HTTP/2 connection (RFC 9113) over a byte stream: state, output and lifecycle. `inbound.ts` validates incoming
- * frames, and the role (a gRPC server or client) interprets the streams.
+ * An HTTP/2 connection (RFC 9113) over a byte stream: state, output and lifecycle. `inbound.ts` validates incoming frames, and the
+ * `ConnectionRole` (a gRPC server or client) interprets the streams.
  *
- * Output is batched in one buffer and sent in one write: after an input chunk has been processed, or otherwise at the
- * end of the turn (or of the next, see `scheduleFlush`). A server stops reading while the transport is blocked, so a
- * peer that never reads uses bounded memory and is disconnected after `writeStallMs`.
+ * Output is batched in one buffer and sent in one write: after an input chunk has been processed, or otherwise at the end of this
+ * or the next event loop turn (see `scheduleFlush`). A server stops reading while the transport is blocked, so a peer that never
+ * reads uses bounded memory and is disconnected after `writeStallMs`.
  */
 import { HpackDecoder, HpackEncoder } from "../hpack/index.ts";
 import { assert, OutputBuffer } from "../lib/index.ts";
@@ -24,8 +24,8 @@ import { StreamTable } from "./stream-table.ts";
 import type { UploadPool } from "./upload-pool.ts";
 
 /**
- * Number of open streams above which the flush is delayed by one turn to batch responses. Measured: the delay saves writes with
- * 20 and 64 streams, and adds latency with a single stream.
+ * Number of open streams above which the flush is delayed by one event loop turn, to batch responses. In measurements, the delay
+ * saves writes with 20 and 64 streams, and adds latency with a single stream.
  */
 const fewStreams = 8;
 
@@ -143,7 +143,7 @@ export class Http2Connection implements ByteListener {
     this.#close(error === undefined ? "the connection was closed" : error.message);
   }
 
-  /** Frames the queued data that flow control allows, then writes the output buffer. */
+  /** Writes as much queued data into frames as flow control allows, then writes the output buffer to the transport. */
   flush(): void {
     if (this.isClosed) return;
     if (this.#unfinished.length > 0) this.#resetUnfinished();
@@ -153,8 +153,9 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Schedules a flush: after this turn, or at the end of the next turn if many streams are open and their responses can
-   * share the write. Responses are produced while a turn is already ending, so `endOfTurn` means the next turn here.
+   * Schedules a flush of the output buffer. It normally runs right after this event loop turn. If many streams are open, it runs
+   * at the end of the next turn, so that their responses can share the write. Responses are produced while a turn is already
+   * ending, so `endOfTurn` means the next turn here.
    */
   scheduleFlush(): void {
     if (this.#isProcessing || this.#isFlushScheduled || this.isClosed) return;
@@ -176,7 +177,7 @@ export class Http2Connection implements ByteListener {
     if (!accepted) this.#block();
   }
 
-  /** Delays the ack of a PING that followed our own data. It is sent with later output, or alone after a timeout. */
+  /** Delays the ack of a PING that arrived after we sent data. The ack is sent with later output, or alone after a timeout. */
   answerPingSoon(payload: Uint8Array): void {
     this.#ackPing(this.#pong.take());
     this.#pong.hold(payload, { nowMs: this.nowMs, streamCount: this.streams.size });
@@ -203,8 +204,8 @@ export class Http2Connection implements ByteListener {
   }
 
   /**
-   * Records that HEADERS or DATA frames were sent. If `isUseful`, refunds the `AbuseBudget` tokens that the peer's
-   * WINDOW_UPDATE frames for them will cost.
+   * Records that HEADERS or DATA frames were sent. If `isUseful` is true, it also adds tokens to the `AbuseBudget`, to pay for the
+   * WINDOW_UPDATE frames that the peer will send in response.
    */
   hasSent(isUseful: boolean): void {
     this.inbound.pings.hasSent = true;
@@ -222,18 +223,18 @@ export class Http2Connection implements ByteListener {
     );
   }
 
-  /** Client: whether the connection state and the peer's stream limit allow another stream. */
+  /** Whether the connection state and the peer's stream limit allow a client to open another stream. */
   get canOpen(): boolean {
     const { isClosed, isDraining, inbound, streams, peerSettings } = this;
     return !isClosed && !isDraining && inbound.hasSettings && streams.size < peerSettings.streamCountMax;
   }
 
-  /** Client: whether a stream with this id was ever opened. */
+  /** Returns whether this client has ever opened a stream with this ID. Only for client connections. */
   hasOpened(id: number): boolean {
     return (id & 1) === 1 && id < this.#nextId;
   }
 
-  /** Client: assigns the next stream ID. The stream's HEADERS frame must be written next. */
+  /** Opens a client stream and assigns it the next stream ID. The caller must write the stream's HEADERS frame next. */
   open(stream: Http2Stream): void {
     assert(this.canOpen && !this.role.isServer, "a stream was opened against the rules");
     stream.id = this.#nextId;
@@ -310,7 +311,7 @@ export class Http2Connection implements ByteListener {
     this.scheduleFlush();
   }
 
-  /** Sends the final GOAWAY, once the peer has acked the PING that followed the first. */
+  /** Sends the final GOAWAY of a graceful shutdown. Called when the peer has acked the PING that followed the first GOAWAY. */
   finishDrain(): undefined {
     if (this.isDraining || !this.inbound.isDrainAnnounced) return;
     this.isDraining = true;
@@ -319,7 +320,7 @@ export class Http2Connection implements ByteListener {
     else this.scheduleFlush();
   }
 
-  /** Client: handles GOAWAY. Streams above `lastId` fail with REFUSED_STREAM; the others continue. */
+  /** Handles a GOAWAY that a client has received. Streams with an ID above `lastId` fail with REFUSED_STREAM; the others continue. */
   acceptGoAway(lastId: number): void {
     this.isDraining = true;
     for (const stream of this.streams.all()) {
@@ -393,7 +394,7 @@ export class Http2Connection implements ByteListener {
       stream.isGone = true;
       stream.queue = undefined;
     }
-    // Notify the role first: it sets the error message that the streams report.
+    // Call the `ConnectionRole` first, because it sets the error message that the streams report.
     this.role.onClosed(reason);
     for (const stream of streams) stream.onReset(connectionLost);
   }

@@ -38,7 +38,7 @@ export class FrameReader {
     return this.#carried > 0;
   }
 
-  /** Reads a chunk to its end, or until the sink stops. */
+  /** Parses the frames in a chunk and passes them to the sink, until the chunk ends or `stop` is called. */
   push(chunk: Uint8Array): void {
     if (this.#isStopped) return;
     const start = this.#prefaceLeft > 0 ? this.#preface(chunk) : 0;
@@ -107,8 +107,8 @@ export class FrameReader {
   }
 
   /**
-   * Continues the partial frame from the chunk. Returns the offset of the next frame, or -1 if there is nothing more to
-   * read.
+   * Adds bytes from `chunk` to the partial frame that an earlier chunk left. Returns the offset of the next frame in `chunk`, or
+   * -1 if there is nothing more to read.
    */
   #completeCarry(chunk: Uint8Array, start: number): number {
     let at = start;

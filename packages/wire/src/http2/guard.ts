@@ -77,7 +77,7 @@ export class Guard {
     }
   }
 
-  /** Starts the write stall timeout when the transport blocks. */
+  /** Starts the `writeStallMs` timeout. Call it when the transport stops accepting writes. */
   onBlocked(): void {
     this.#blockedMs = this.#connection.clock.nowMs();
     this.#watchdog.wakeAt(this.#blockedMs + this.#connection.limits.writeStallMs);

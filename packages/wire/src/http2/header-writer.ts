@@ -1,7 +1,7 @@
 /**
- * Writes HEADERS frames. A block that did not modify the HPACK dynamic table is cached with its frame header and
- * copied, which covers the headers and trailers of nearly every response. A block larger than one frame continues in
- * CONTINUATION frames.
+ * Writes HEADERS frames. A header block that did not modify the HPACK dynamic table is cached with its frame header, and later
+ * copied instead of encoded again. This applies to the headers and trailers of nearly every response. A block larger than one
+ * frame continues in CONTINUATION frames.
  */
 import type { HeaderField } from "../hpack/index.ts";
 import { OutputBuffer } from "../lib/index.ts";

@@ -1,14 +1,14 @@
 /**
- * Delays the ack of a PING that followed our own data. grpc-go sends such a PING, with a WINDOW_UPDATE, whenever it
- * receives data and has none outstanding, to estimate the bandwidth-delay product (BDP). An immediate ack would add a
- * read and a write at both ends to every small call. While a stream is open the ack is sent with the next output,
- * because the client sizes the windows of long-lived streams from that estimate.
+ * Delays the ack of a PING that arrives after we sent data. To estimate the bandwidth-delay product (BDP), grpc-go sends such a
+ * PING, with a WINDOW_UPDATE, whenever it receives data and has no PING outstanding. An immediate ack would add a read and a write
+ * at both ends to every small call. While a stream is open the ack is sent with the next output, because the client sizes the
+ * windows of long-lived streams from that estimate.
  */
 
-/** Delays with no stream open: the ack may join other output after `ripeMs`, and is sent alone after `delayMs`. */
+/** Delays of a PING ack while no stream is open: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`. */
 const betweenCalls = { ripeMs: 100, delayMs: 200 };
 const besideStreams = { ripeMs: 0, delayMs: 20 };
-/** Number of bytes sent since the PING at which its ack is sent with the output, regardless of `ripeMs`. */
+/** Number of bytes sent since the PING after which its ack goes out with the next output, even if `ripeMs` has not passed. */
 const muchBytes = 16_384;
 
 /** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
@@ -18,7 +18,10 @@ export class HeldPong {
   #sentBytes = 0;
   #ages = betweenCalls;
 
-  /** Holds the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first for any previous ack. */
+  /**
+   * Delays the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first, to send any ack that is still
+   * delayed.
+   */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
     this.#payload = payload;
     this.#ages = streamCount > 0 ? besideStreams : betweenCalls;
@@ -26,19 +29,22 @@ export class HeldPong {
     this.#sentBytes = 0;
   }
 
-  /** Removes and returns the pending ack's payload if it should be sent with a write of `sizeBytes`. */
+  /**
+   * Returns the payload of the delayed PING ack, and forgets it, if the ack should be sent along with a write of `sizeBytes`.
+   * Otherwise returns undefined.
+   */
   takeFor(sizeBytes: number, nowMs: number): Uint8Array | undefined {
     if (this.#payload === undefined) return undefined;
     this.#sentBytes += sizeBytes;
     return this.#sentBytes >= muchBytes || nowMs - this.#sinceMs >= this.#ages.ripeMs ? this.take() : undefined;
   }
 
-  /** Returns the time until the ack must be sent alone; 0 if it is due or none is pending. */
+  /** Returns the time until the delayed PING ack must be sent without other output; 0 if it is due or no ack is pending. */
   leftMs(nowMs: number): number {
     return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#ages.delayMs - nowMs);
   }
 
-  /** Removes and returns the pending ack's payload, if any, regardless of its age. */
+  /** Removes and returns the payload of the delayed PING ack, if there is one, even if the ack is not due yet. */
   take(): Uint8Array | undefined {
     const payload = this.#payload;
     this.#payload = undefined;

@@ -338,7 +338,7 @@ describe("ping acknowledgements", () => {
     assert.equal(pongs(link).length, 1);
   });
 
-  it("a ping that follows a response is acknowledged together with a response 100 ms later, or by itself after 200 ms", () => {
+  it("the ack of a ping that follows a response is sent with the first response after 100 ms, or by itself after 200 ms", () => {
     const link = RawLink.greeted();
     call(link, 1);
     link.peer.frame(ping, 0, 0, zeros(8).fill(1));

@@ -1,7 +1,7 @@
 /**
- * The deadline for a peer to read a response that is sent incrementally. The time budget starts at `sendStallMs` and
- * runs down while bytes are queued. Each byte sent refunds the time it takes at `sendRateMin`, up to the initial
- * budget. So the stream is reset if the peer is slow for long or stalls for `sendStallMs`; time spent waiting for the
+ * The deadline for a peer to read a response that is sent incrementally. The time budget starts at `sendStallMs` and runs down
+ * while bytes are queued. Each byte sent adds the time that one byte takes at `sendRateMin`, up to the initial budget. The stream
+ * is therefore reset if the peer reads too slowly for a long time, or reads nothing for `sendStallMs`. Time spent waiting for the
  * producer does not count.
  */
 import type { Http2Stream } from "./stream.ts";

@@ -6,7 +6,10 @@ import { Http2Stream } from "./stream.ts";
 
 const slabBytes = 64 * 1024;
 
-/** Returns the server's end of a call whose client does not read, and the messages that the client gets once it does. */
+/**
+ * Starts a streaming call whose client has paused reading. Returns the server's end of the call, the client's end, and the list of
+ * messages that the client has received.
+ */
 function stalledCall() {
   let accepted: StreamCall | undefined;
   const link = new Link({}, (server) => server.stream("/test.Feed/Read", (call) => (accepted = call)));

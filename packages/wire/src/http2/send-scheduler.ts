@@ -36,7 +36,10 @@ export class SendScheduler {
     return this.#head < this.#ready.length;
   }
 
-  /** Queues bytes of a stream; they must not change until they are sent. A small part of a large buffer is copied. */
+  /**
+   * Queues bytes on a stream; they must not change until they are sent. If they are a small view of a large buffer, they are
+   * copied, so that the buffer can be freed.
+   */
   enqueue(stream: Http2Stream, bytes: Uint8Array): void {
     stream.queue ??= [];
     if (bytes.length > 0) stream.queue.push(retainable(bytes));

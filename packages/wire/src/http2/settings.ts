@@ -48,7 +48,7 @@ export class PeerSettings {
 
   #setFrameSize(value: number): number {
     if (value < frameSizeMin || value > frameSizeLimit) return ErrorCode.protocolError;
-    // Larger frames bring no gain and increase head-of-line blocking between streams.
+    // Keep sending frames of the default size, because larger frames bring no gain and increase head-of-line blocking between streams.
     this.frameSizeMax = frameSizeMin;
     return ErrorCode.noError;
   }

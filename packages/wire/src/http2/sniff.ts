@@ -4,7 +4,7 @@
  */
 import { clientPreface } from "./frames.ts";
 
-/** Number of matching preface bytes that identify HTTP/2. */
+/** Number of leading bytes that must match the HTTP/2 connection preface for a connection to count as HTTP/2. */
 const decisiveSize = 14;
 
 /** Detects the protocol from a connection's first bytes; returns undefined if more bytes are needed. */

@@ -1,7 +1,6 @@
 /**
- * One HTTP/2 stream. Calls subclass it, so that each call is a single object. The engine owns the fields: subclasses
- * read them, and change them through the connection. Times are integer milliseconds with 0 for none, so that V8 stores
- * them as small integers.
+ * One HTTP/2 stream. Calls subclass it, so that each call is a single object. Subclasses only read the fields, and change them
+ * through the connection. Times are integer milliseconds with 0 for none, so that V8 stores them as small integers.
  */
 import type { HeaderBlock, HpackEncoder } from "../hpack/index.ts";
 import type { OutputBuffer } from "../lib/index.ts";
@@ -43,7 +42,7 @@ export interface StreamConnection {
   reset(stream: Http2Stream, code: number): void;
 }
 
-/** Base class of all HTTP/2 streams. The engine reports stream events through the abstract methods. */
+/** Base class of all HTTP/2 streams. The connection reports stream events through the abstract methods. */
 export abstract class Http2Stream {
   readonly connection: StreamConnection;
   /** The stream ID; 0 until a client stream is opened. */
@@ -60,13 +59,13 @@ export abstract class Http2Stream {
   remoteClosed = false;
   /** Whether our side of the stream has ended. */
   localClosed = false;
-  /** Server: whether the response headers were sent. */
+  /** Whether the response headers were sent. Only a server uses this field. */
   hasHead = false;
   /** Whether the stream was removed from its connection: closed, reset or disconnected. */
   isGone = false;
   /** The time at which `onDeadline` is called, or 0 for no deadline. */
   expiresMs = 0;
-  /** Deadline at which the engine resets a stalled stream, or 0. */
+  /** Time at which the connection resets this stream if it is still stalled, or 0 for no deadline. */
   guardMs = 0;
   /** Chunks waiting for flow control or the transport, in order; undefined if there are none. */
   queue: Uint8Array[] | undefined = undefined;
@@ -95,7 +94,7 @@ export abstract class Http2Stream {
   abstract onReset(code: number): void;
   /** Called when the `expiresMs` deadline expires. */
   abstract onDeadline(): void;
-  /** Called after part of the queue has been sent. */
+  /** Called after part of the stream's queued data has been sent. */
   abstract onSent(): void;
   /** Called after the peer changed the stream's send window. */
   onCredit(): void {}

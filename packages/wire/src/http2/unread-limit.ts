@@ -1,7 +1,7 @@
 /**
- * Applies early backpressure to a stream with a slow reader. A peer returns flow-control credit as its application
- * reads, so the used part of the window is in flight or unread. While that exceeds half the window, sending more
- * delivers nothing sooner, and messages that stay with the producer can still be batched.
+ * Applies early backpressure to a stream with a slow reader. A peer returns flow-control credit as its application reads, so the
+ * used part of the window is data that is in flight or unread. While more than half the window is used, sending more data would
+ * not get it to the application any sooner. Messages that stay with the producer instead can still be batched.
  */
 import type { Http2Stream } from "./stream.ts";
 
@@ -14,7 +14,7 @@ export class UnreadLimit {
   readonly #onEnd: () => void;
   #timer: { cancel(): void } | undefined;
 
-  /** `onEnd` is called when the stream may continue after `holds` returned true. */
+  /** Calls `onEnd` when backpressure ends, that is, when the producer may send again after `holds` returned true. */
   constructor(stream: Http2Stream, onEnd: () => void) {
     this.#stream = stream;
     this.#onEnd = onEnd;
@@ -25,19 +25,22 @@ export class UnreadLimit {
     return this.#timer !== undefined;
   }
 
-  /** Returns whether the producer should wait, and if so starts the hold timer. */
+  /**
+   * Returns whether the producer should wait because the peer has too much unread data. If so, starts the timer that limits the
+   * wait to `holdMaxMs`.
+   */
   holds(): boolean {
     if (!this.#isReached()) return false;
     this.#timer ??= this.#stream.connection.clock.setTimer(holdMaxMs, () => this.#end());
     return true;
   }
 
-  /** Ends the hold if enough credit has returned. Call it after the stream's send window changed. */
+  /** Ends the backpressure if the peer has returned enough flow-control credit. Call it after the stream's send window changes. */
   onCredit(): void {
     if (this.isHolding && !this.#isReached()) this.#end();
   }
 
-  /** Cancels the hold without calling `onEnd`. */
+  /** Cancels the timer that limits the backpressure, without calling `onEnd`. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;

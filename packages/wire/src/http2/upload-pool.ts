@@ -1,7 +1,7 @@
 /**
- * Bounds the large requests that all connections of a server receive at one time. A request reserves its size before the rest of it
- * is received, in order of arrival; until then, flow control keeps it at the sender. A reservation expires, so that a slow or
- * stalled sender delays others only briefly.
+ * Limits the total size of the large requests that all connections of a server are receiving at one time. A request must reserve
+ * its size before the rest of it is received, and reservations are granted in order of arrival. Until then, flow control keeps the
+ * data at the sender. A reservation expires, so that a slow or stalled sender delays others only briefly.
  */
 import type { WireClock } from "./byte-stream.ts";
 
@@ -21,7 +21,7 @@ export interface UploadPoolOptions {
 export interface UploadReservation {
   /** Whether the request may be received. Stays true after the reservation has expired. */
   readonly isGranted: boolean;
-  /** Frees the reservation, or leaves the queue. Idempotent. */
+  /** Frees the reserved bytes, or cancels the reservation if it is still waiting. Idempotent. */
   release(): void;
 }
 
@@ -35,7 +35,7 @@ interface Claim extends UploadReservation {
 /** A memory budget for incomplete large requests, shared by all connections of a server. */
 export class UploadPool {
   readonly #options: UploadPoolOptions;
-  /** The reservations that are not granted yet, in order of arrival. `#granted` has the same order. */
+  /** The reservations that are not granted yet, in order of arrival. `#granted` is also in order of arrival. */
   readonly #waiting = new Set<Claim>();
   readonly #granted = new Set<Claim>();
   #grantedBytes = 0;

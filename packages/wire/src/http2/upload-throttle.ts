@@ -1,28 +1,32 @@
 /**
  * Bounds the memory of large inbound messages by slowing their sender.
  *
- * Withholding the connection's window would deadlock: senders interleave their streams, so the budget fills with messages of which none
- * is complete. The throttle uses the windows of the streams instead. When large messages take half of `assemblySizeMax`, it lowers
+ * Withholding the connection's window would deadlock: senders interleave their streams, so the budget would fill with incomplete
+ * messages. The throttle uses the windows of the streams instead. When large messages take half of `assemblySizeMax`, it lowers
  * SETTINGS_INITIAL_WINDOW_SIZE, which closes the window of every stream that is in mid-message (RFC 9113, section 6.9.2). It then
- * admits messages in order of arrival, as many as fit into the other half and at least one, and gives only those more window. Small
- * messages never wait. When nothing waits any more, the setting is restored.
+ * admits messages in order of arrival, as many as fit into the other half and at least one, and grants more window only to their
+ * streams. Small messages never wait. When no message is waiting any more, the setting is restored.
  *
- * With an `UploadPool`, a message also needs a reservation there, and the connection is throttled while one is outstanding.
+ * With an `UploadPool`, a message also needs a reservation in that pool, and the connection is throttled while a reservation is
+ * not yet granted.
  */
 import type { Http2Stream, StreamConnection } from "./stream.ts";
 import type { UploadPool, UploadReservation } from "./upload-pool.ts";
 
-/** Initial window of a stream while the connection is throttled. Messages up to this size are not counted. */
+/**
+ * Initial flow-control window of a stream, in bytes, while the connection is throttled. Messages up to this size do not count
+ * toward the memory budget.
+ */
 export const throttledWindowSize = 4096;
 /**
- * Maximum time a complete request stays counted without a response, so that a blocking call (a lock) cannot stall
- * others.
+ * Maximum time for which a complete request counts toward the memory budget while it waits for its response. It keeps a blocking
+ * call, such as Lock, from stalling other uploads.
  */
 const responseWaitMs = 5_000;
 
 /** The flow-control operations of the connection that `UploadThrottle` calls. */
 export interface ThrottledWindows {
-  /** Announces a new initial window size, and grants every stream the flow-control credit that is due under it. */
+  /** Announces a new initial window size, and grants every stream the flow-control credit that is due with that size. */
   setInitialWindow(sizeBytes: number): void;
   /** Sends a WINDOW_UPDATE for the stream if enough flow-control credit is due. */
   credit(stream: Http2Stream): void;
@@ -45,9 +49,15 @@ export class UploadThrottle {
   readonly #connection: StreamConnection;
   readonly #windows: ThrottledWindows;
   readonly #pool: UploadPool | undefined;
-  /** Messages that are not yet admitted, oldest first. They get no credit while the connection is throttled. */
+  /**
+   * Large inbound messages that are not yet admitted, by stream, oldest first. Their streams get no flow-control credit while the
+   * connection is throttled.
+   */
   readonly #queued = new Map<Http2Stream, Upload>();
-  /** Messages whose whole size is reserved: those that were admitted, and complete ones that await their response. */
+  /**
+   * Messages whose whole size counts toward the memory budget, by stream: admitted messages, and complete requests that await
+   * their response.
+   */
   readonly #admitted = new Map<Http2Stream, Upload>();
   /** Sum of the bytes received for the messages in `#queued`. */
   #queuedBytes = 0;
@@ -66,7 +76,7 @@ export class UploadThrottle {
     return this.#isThrottled ? throttledWindowSize : this.#connection.limits.streamWindowSize;
   }
 
-  /** Returns whether the stream is in mid-message and gets no credit until that message is admitted. */
+  /** Returns whether the stream is in the middle of a large message, and gets no flow-control credit until that message is admitted. */
   holdsBack(stream: Http2Stream): boolean {
     return this.#isThrottled && this.#queued.has(stream);
   }
@@ -110,7 +120,7 @@ export class UploadThrottle {
     return this.#queuedBytes <= this.#connection.limits.assemblySizeMax + this.#windows.inFlightBytesMax();
   }
 
-  /** Keeps counting a stream's single, fully received request until `release`, so that a slow handler slows the sender too. */
+  /** Keeps a stream's single, fully received request in the memory budget until `release`, so that a slow handler slows the sender too. */
   awaitResponse(stream: Http2Stream): void {
     const queued = this.#queued.get(stream);
     if (queued !== undefined) this.#reserve(stream, queued);
@@ -123,7 +133,7 @@ export class UploadThrottle {
     this.#adjust();
   }
 
-  /** Stops counting the message of a stream, if it has one, and admits the queued messages that now fit. */
+  /** Removes a stream's message, if it has one, from the memory budget, and admits the queued messages that now fit. */
   release(stream: Http2Stream): void {
     if (this.#queued.size === 0 && this.#admitted.size === 0) return;
     (this.#queued.get(stream) ?? this.#admitted.get(stream))?.reservation?.release();
@@ -132,7 +142,10 @@ export class UploadThrottle {
     if (this.#queued.delete(stream) || this.#admitted.delete(stream)) this.#adjust();
   }
 
-  /** Releases the requests whose response is overdue. Returns the time at which the next one expires. */
+  /**
+   * Stops counting the complete requests that have waited `responseWaitMs` for their response. Returns the time at which the next
+   * request reaches that limit.
+   */
   expire(nowMs: number): number {
     let dueMs = Number.POSITIVE_INFINITY;
     for (const [stream, { expiresMs }] of this.#admitted) {
@@ -164,7 +177,10 @@ export class UploadThrottle {
     this.#windows.setInitialWindow(throttledWindowSize);
   }
 
-  /** Returns whether the pool lets a message be received. If not, the throttle is adjusted once the reservation is granted. */
+  /**
+   * Requests a reservation for a message from the `UploadPool`, and returns whether it has been granted. If it is granted later,
+   * `#adjust` runs then.
+   */
   #hasReservation(upload: Upload): boolean {
     upload.reservation ??= this.#pool?.reserve(upload.sizeBytes, () => this.#adjust());
     return upload.reservation?.isGranted ?? true;

@@ -101,7 +101,7 @@ describe("the frame reader", () => {
             reader.push(new Uint8Array(bytes.slice(at, end)));
             at = end;
           }
-          // Spread, because fast-check makes objects without a prototype.
+          // Copy the frames with spread syntax, because fast-check makes objects without a prototype.
           assert.deepEqual(
             seen,
             frames.map((frame) => ({ ...frame })),

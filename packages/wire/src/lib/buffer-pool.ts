@@ -6,7 +6,7 @@
 /** A pool of reusable byte arrays, with a limit on the memory of the unused ones. */
 export class BufferPool {
   readonly #idleBytesMax: number;
-  /** Unused arrays, by the binary logarithm of their size. */
+  /** Lists of unused arrays, indexed by the base-2 logarithm of the array size. */
   readonly #idle: Uint8Array[][] = Array.from({ length: 33 }, () => []);
 
   /** `idleBytesMax` limits the total bytes of unused arrays per array size, so that one size cannot displace the others. */
@@ -21,8 +21,8 @@ export class BufferPool {
   }
 
   /**
-   * Returns an array from `take` to the pool. Neither it nor its views may be used afterwards. Arrays that are never
-   * returned are garbage collected.
+   * Puts an array that was obtained from `take` back into the pool. Neither the array nor its views may be used afterwards. Arrays
+   * that are never put back are garbage collected.
    */
   give(bytes: Uint8Array): void {
     const idle = this.#idle[exponentFor(bytes.length)]!;

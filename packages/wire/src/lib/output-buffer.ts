@@ -16,7 +16,10 @@ export class OutputBuffer {
   /** Number of bytes filled so far. */
   length = 0;
   readonly #initialSizeBytes: number;
-  /** Length at the last `release`. A busy buffer regrows to it in one step, while an idle one stays small. */
+  /**
+   * The buffer's length at the last `release`. When the buffer grows again, it goes to this size in one step, so a busy buffer
+   * avoids repeated copies and an idle one stays small.
+   */
   #usualSizeBytes = 0;
   /** Arrays of earlier writes, which the transport may still be reading. */
   readonly #lent: Uint8Array[] = [];
@@ -54,7 +57,10 @@ export class OutputBuffer {
     this.length = 0;
   }
 
-  /** Recycles the memory of all released views. Safe only if none of them is referenced any more. */
+  /**
+   * Returns the arrays that were handed to the transport for earlier writes to the buffer pool. Safe only if no view of them is
+   * referenced any more.
+   */
   reclaim(): void {
     while (this.#lent.length > 0) connectionBuffers.give(this.#lent.pop()!);
   }

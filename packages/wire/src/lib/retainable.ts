@@ -1,9 +1,13 @@
 /**
- * A view keeps its whole buffer alive, and small arrays are often views: of a socket's read buffer, an encoder's slab or Node's
- * Buffer pool. A queue or cache that counts lengths can therefore hold a thousand times its bound, unless it stores `retainable` arrays.
+ * Avoids retaining large buffers through small views. A view keeps its whole buffer alive, and small arrays are often views of a
+ * socket's read buffer, an encoder's slab or Node's Buffer pool. A queue or cache that limits the sum of its arrays' lengths can
+ * therefore hold a thousand times that limit, unless it passes them through `retainable`.
  */
 
-/** Maximum size of an array that V8 stores on the JS heap. Copying one is cheaper than reading its `buffer`, which moves it off-heap. */
+/**
+ * Maximum size in bytes of a typed array that V8 stores on the JS heap. Copying such an array is cheaper than reading its
+ * `buffer`, which moves the array off-heap.
+ */
 const heapArrayBytesMax = 64;
 
 /** Returns `bytes`, or a copy of them, such that the result's underlying buffer is at most twice its length. */

@@ -63,7 +63,7 @@ export class RawPeer {
     this.settings(settings);
   }
 
-  /** Sends a SETTINGS frame with these pairs. */
+  /** Sends a SETTINGS frame with the given [identifier, value] pairs. */
   settings(settings: readonly (readonly [number, number])[]): void {
     const payload = new Uint8Array(settings.length * 6);
     settings.forEach(([id, value], index) => {

@@ -5,7 +5,7 @@
 import { eventually, freePorts, Link, type Place, PostgresProcess } from "../../harness/index.ts";
 import type { Arena } from "../arena.ts";
 
-/** The name of the database in `Arena.cut`. */
+/** The name that stands for the database in calls to `Arena.cut`. */
 export const database = "database";
 
 /** PostgreSQL settings. fsync is off, because only processes crash in these tests and a busy disk must not lengthen an outage. */
@@ -14,7 +14,7 @@ const settings = { fsync: "off", wal_retrieve_retry_interval: "100ms" };
 /** The PostgreSQL replication mode, which decides whether a commit waits for the standby. */
 export type Replication = "synchronous" | "asynchronous";
 
-/** The network and the databases of a journal cluster. */
+/** The PostgreSQL primary and standby of a journal cluster, and the proxies through which each etcd server reaches them. */
 export class DatabaseArena implements Arena {
   readonly kind = "proxies";
   readonly #hosts: PostgresProcess[];
@@ -22,13 +22,14 @@ export class DatabaseArena implements Arena {
   #primaryAt = 1;
   #stalledPid: number | undefined;
 
-  /** The standby is the first host of the URL, so servers must skip it. */
+  /** The standby comes first in the database URL, so that servers have to skip it to find the primary. */
   private constructor(standby: PostgresProcess, primary: PostgresProcess) {
     this.#hosts = [standby, primary];
   }
 
   static async start(replication: Replication): Promise<DatabaseArena> {
-    // A promoted standby inherits the setting, and commits nothing until it has a standby of its own.
+    // A promoted standby inherits `synchronous_standby_names`. With synchronous replication it therefore commits nothing until it has
+    // a standby of its own.
     const standbys = { synchronous_standby_names: replication === "synchronous" ? "walreceiver" : "" };
     const primary = await PostgresProcess.start({ ...settings, ...standbys });
     return new DatabaseArena(await primary.copy({ isStandby: true }), primary);

@@ -1,4 +1,7 @@
-/** The faults of a journal cluster: those of a Raft cluster that apply, and those of disks, connections and the database. */
+/**
+ * The faults to inject into a journal cluster: the Raft cluster faults that also apply to it, and faults of disks, connections and
+ * the database.
+ */
 import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually } from "../../harness/index.ts";
@@ -15,9 +18,9 @@ const sharedWithRaft = [
   "fill the leader's disk",
   "restart all in turn",
 ];
-/** The documented maximum outage when a server stops in the middle of an append. */
+/** The documented maximum write outage when a server stops in the middle of appending to the journal. */
 const blockedMs = 4_000;
-/** The time allowed for reconnecting, from when the database accepts commits again. */
+/** Time that a server is allowed for reconnecting, counted from when the database accepts commits again. */
 const reconnectMs = 3_000;
 
 /** Kills servers and starts them with empty data directories. `meanwhile` runs while they are down. */
@@ -67,7 +70,7 @@ async function wipeAll(stage: Stage): Promise<void> {
   await stage.measure("all wiped", stage.cluster.members, reconnectMs);
 }
 
-/** Drops the database's responses, so that commits succeed without their servers being notified. */
+/** Drops the database's responses, so that commits succeed but the etcd servers that sent them never get the result. */
 async function loseResponses(stage: Stage, arena: DatabaseArena): Promise<void> {
   for (let count = 0; count < 10; count++) {
     for (const { name } of stage.cluster.members) arena.cut(database, name);
@@ -121,7 +124,7 @@ const journalFaults = new Map<string, (stage: Stage, arena: DatabaseArena) => Pr
 /** The names of the faults that `journalEpisodes` returns. */
 export const journalFaultNames: readonly string[] = [...journalFaults.keys()];
 
-/** Returns the faults that a journal on a synchronous standby survives, by name. */
+/** Returns a map from name to episode for the faults that a journal with a synchronous standby must survive. */
 export function journalEpisodes(arena: DatabaseArena): ReadonlyMap<string, Episode> {
   return new Map(Array.from(journalFaults, ([name, fault]) => [name, (stage) => fault(stage, arena)]));
 }

@@ -1,4 +1,4 @@
-/** Failovers to an asynchronous standby that lacks acknowledged writes. */
+/** Tests of failovers to an asynchronous PostgreSQL standby that lacks some acknowledged writes. */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type ClusterMember, eventually, SeededRandom } from "../../harness/index.ts";
@@ -30,8 +30,9 @@ async function expectRefusal({ name, process }: ClusterMember): Promise<void> {
 }
 
 /**
- * Throws unless every server stops after a failover that loses entries: one that had applied them, one that was cut off and had
- * not, and one that starts with an empty disk afterwards.
+ * Throws unless every server stops after a database failover that loses journal entries. It tests three cases: a server that had
+ * applied the lost entries, a server that was cut off and had not applied them, and a server that starts with an empty disk
+ * afterwards.
  */
 export async function checkLossIsDetected({ arena, seed, print }: LostTailParts): Promise<void> {
   const recorder = new Recorder();
@@ -67,7 +68,7 @@ export async function checkLossIsReported({ arena, seed, print }: LostTailParts)
     await wipe(stage, stage.cluster.members, () => arena.failOver());
     await sleep(2_000);
   };
-  // Run without the `Bystander` client, whose own complaints would hide it if the history checkers missed the loss.
+  // Run without the `Bystander` client: its own complaints would make this test pass even if the history checkers missed the loss.
   const cast = { ...castWith(new Map([["lose entries and all witnesses", loseEntries]])), bystander: undefined };
   const { complaints } = await runRound({ arena, seed, only: [], cast, print });
   const first = complaints.find((text) => /revision/.test(text));

@@ -1,4 +1,4 @@
-/** The parts of `npm run suite -- journal chaos`. Each starts its own PostgreSQL servers. */
+/** The checks that `npm run suite -- journal chaos` runs. Each starts its own PostgreSQL servers. */
 import { summaryOf } from "../outages.ts";
 import { printResult, type RoundParts, runRound } from "../round.ts";
 import { DatabaseArena, type Replication } from "./database-arena.ts";
@@ -35,7 +35,7 @@ export function detectsLoss(options: JournalChaosOptions): Promise<void> {
   return inArena("asynchronous", (arena) => checkLossIsDetected({ ...options, arena }));
 }
 
-/** Rejects unless the checkers report a loss that no server can detect. */
+/** Tests the history checkers themselves: causes a data loss that no server can detect, and rejects unless the checkers report it. */
 export function checkersFail(options: JournalChaosOptions): Promise<void> {
   return inArena("asynchronous", (arena) => checkLossIsReported({ ...options, arena }));
 }

@@ -1,4 +1,4 @@
-/** The steps of v3 scenarios that use HTTP/1.1. `scenario.ts` describes each. */
+/** Executes the steps of v3 scenarios that use HTTP/1.1. `scenario.ts` describes each kind of step. */
 import { Exchange, type HttpRequest } from "../exchange.ts";
 import { type Json, type JsonObject, mapFields, parseJson } from "../json.ts";
 import { pause, waitUntil } from "../wait-until.ts";

@@ -6,7 +6,7 @@ import type { Variables } from "./variables.ts";
 interface Place {
   /** The path of the request. */
   readonly path: string;
-  /** The name of the enclosing field. */
+  /** The name of the JSON field that holds the value. */
   readonly key: string;
   readonly variables: Variables;
 }
@@ -22,7 +22,7 @@ export function normalizeJson(value: Json, place: Place): Json {
   }
 
   if (isObject(value)) {
-    // Name the lease first: the `key` field precedes it, and may contain the lease ID.
+    // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the lease ID.
     if (value["lease"] !== undefined) place.variables.lease(String(value["lease"]));
     return mapFields(value, (field, key) => normalizeJson(field, { ...place, key }));
   }

@@ -63,7 +63,7 @@ export function normalizeMessage(
 ): Json {
   if (type.name === "ResponseHeader") return normalizeHeader(message as Header, variables);
 
-  // Name the lease first: the `key` field precedes it, and may contain the lease ID.
+  // Assign the lease's variable name first, because the `key` field comes earlier in the message and may contain the lease ID.
   if (typeof message["lease"] === "string") variables.lease(message["lease"]);
 
   const recorded: JsonObject = {};
@@ -120,7 +120,10 @@ function normalizeValue(
   return rules[name]?.(String(value), variables) ?? (value as Json);
 }
 
-/** Returns the recorded form of a header: only its revision if it has a Raft term and the server's own cluster and member IDs. */
+/**
+ * Returns the recorded form of a response header. A header with a Raft term and the server's own cluster and member IDs is reduced
+ * to its revision.
+ */
 function normalizeHeader(header: Header, variables: Variables): Json {
   const revision = variables.revision(header.revision);
   const isOwnCluster = header.cluster_id === variables.start.cluster_id;

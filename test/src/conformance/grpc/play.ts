@@ -40,7 +40,10 @@ export async function replayGrpc(
   return results;
 }
 
-/** Resets the server and returns the scenario with the server's responses. Throws if a step is invalid or the server unavailable. */
+/**
+ * Resets the server, plays the scenario, and returns it with the server's responses filled in. Throws if a step is invalid or the
+ * server is unavailable.
+ */
 export async function recordGrpc(scenario: GrpcScenario, endpoint: string): Promise<GrpcScenario> {
   const requests = scenario.steps.map((step) => ({ ...step, want: undefined }));
   const steps: Step[] = [];

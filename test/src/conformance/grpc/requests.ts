@@ -56,7 +56,7 @@ function buildBytes(value: Json, variables: Variables): Buffer {
   return Buffer.from(text);
 }
 
-/** Expands `{"$rep": [text, count]}`; returns `undefined` for other values. */
+/** For a value of the form `{"$rep": [text, count]}`, returns `text` repeated `count` times. Returns `undefined` for other values. */
 function repeatedText(value: Json): string | undefined {
   const repetition = valueAt(value, "$rep");
   return Array.isArray(repetition) ? String(repetition[0]).repeat(Number(repetition[1])) : undefined;

@@ -7,7 +7,10 @@ import type { Header } from "./variables.ts";
 const rootPasswords = ["rootpw", "rootpw2", ""];
 const allKeys = { key: Buffer.of(0), range_end: Buffer.of(0) };
 
-/** Removes authentication, alarms, leases, other members, keys and history. Returns the last header. Throws if the store cannot be emptied. */
+/**
+ * Removes authentication, alarms, leases, other members, keys and history from the server. Returns the header of the response with
+ * the last revision. Throws if the store cannot be emptied.
+ */
 export async function reset(connection: Connection): Promise<Header> {
   const attempt = (rpc: string, request: Message) => connection.call(methodOf(rpc), request);
   const call = async (rpc: string, request: Message = {}): Promise<Message> => {
@@ -31,7 +34,7 @@ export async function reset(connection: Connection): Promise<Header> {
     if (ID !== self.member_id) await call("Cluster.MemberRemove", { ID });
   }
 
-  // Put and delete one key, so that the last revision holds the same event whatever the previous scenario left.
+  // Put and delete one key, so that the last revision holds the same event, regardless of which keys the previous scenario left.
   await call("KV.DeleteRange", allKeys);
   await call("KV.Put", { key: Buffer.from("\0reset"), value: Buffer.from("x") });
   const header = (await call("KV.DeleteRange", allKeys))["header"] as Header;

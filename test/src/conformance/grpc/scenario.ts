@@ -12,7 +12,7 @@ export type Call = CallMetadata & { rpc: string; req?: JsonObject; authority?: s
 type Actions = {
   /** Makes a unary call and waits for the response. */
   call: Call;
-  /** Repeats a call until the response has the value given in `until` at the path given in `until`. */
+  /** Repeats a call until the response has the expected value at a path. `until` gives the path and the value. */
   poll: Call & { until: [path: string, value: Json] };
   /** Makes a unary call whose request is the raw bytes in `b64`. */
   raw: CallMetadata & { path: string; b64?: string };
@@ -33,13 +33,19 @@ type Actions = {
   /** Opens a server stream with the request `req`. */
   sopen: Call & { id: string };
   send: { id: string; msg: JsonObject };
-  /** Takes the next `n` messages of a stream. `watch` selects those of one watch ID, and `sort` orders them by watch ID. */
+  /**
+   * Reads the next `n` messages of a stream. `watch` selects only the messages of one watch ID, and `sort` orders the messages by
+   * watch ID.
+   */
   recv: { id: string; n: number; watch?: number | string; sort?: boolean };
-  /** Takes the events of one watch, however they are batched. The recorder waits for `idle` ms of silence. */
+  /**
+   * Reads the events of one watch, however they are batched into responses. While recording, it waits until none has arrived for
+   * `idle` ms.
+   */
   events: { id: string; watch: number | string; idle?: number };
   /** Like `events`, for every watch of several streams. */
   sync: { ids: string[]; idle?: number };
-  /** Waits for `ms` and returns the stream's unread responses, of which there are usually none. */
+  /** Waits for `ms` milliseconds and returns the stream's unread responses. Scenarios mostly use it to check that nothing arrives. */
   quiet: { id: string };
   /** Closes the sending side of a stream. */
   close: { id: string };
@@ -47,7 +53,10 @@ type Actions = {
   /** Waits for the final status of a stream. */
   status: { id: string };
 
-  /** Sends `body` as JSON, or `text` as is. `show` names headers to compare, and `lines` expects one document per line. */
+  /**
+   * Sends an HTTP request with `body` as JSON, or with `text` as is. `show` names the response headers to compare. With `lines`,
+   * the response is expected to have one JSON document per line.
+   */
   http: {
     method?: string;
     path: string;
@@ -59,7 +68,7 @@ type Actions = {
   };
   /** Opens a stream of the JSON gateway. */
   hopen: { id: string; path: string; headers?: Record<string, string>; body: Json };
-  /** Takes the next `n` lines of a gateway stream. */
+  /** Reads the next `n` lines from a stream of the JSON gateway. */
   hrecv: { id: string; n: number };
   hclose: { id: string };
   /** Reports the Prometheus type of each named metric on `/metrics`. */

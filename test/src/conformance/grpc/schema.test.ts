@@ -28,7 +28,7 @@ function declarationsIn(root: protobuf.Root): string[] {
 function membersOf(definition: protobuf.ReflectionObject): string[] {
   if (definition instanceof protobuf.Type) return fieldsOf(definition);
   if (definition instanceof protobuf.Enum) {
-    // The etcd3 client spells NOT_EQUAL as NotEqual.
+    // Normalize the names, because the etcd3 client spells NOT_EQUAL as NotEqual.
     return Object.entries(definition.values).map(
       ([name, value]) => `${name.replaceAll("_", "").toUpperCase()} = ${value}`,
     );

@@ -2,7 +2,10 @@
 import { readFileSync } from "node:fs";
 import protobuf from "protobufjs";
 
-/** A decoded message. It has every field outside a `oneof`; 64-bit integers are strings, and absent messages `null`. */
+/**
+ * A decoded protobuf message. Every field outside a `oneof` is present. 64-bit integers are strings, and absent nested messages
+ * are `null`.
+ */
 export type Message = { [field: string]: Value | Value[] };
 
 /** A single value of a field of a message. */

@@ -1,4 +1,4 @@
-/** The steps that use gRPC streams. `scenario.ts` describes each. */
+/** Executes the scenario steps that use gRPC streams. `scenario.ts` describes each kind of step. */
 import { isObject, type Json, type JsonObject, sortedBy, valueAt } from "../json.ts";
 import { pause, waitUntil } from "../wait-until.ts";
 import type { Connection, Stream } from "./connection.ts";
@@ -140,7 +140,10 @@ export class StreamSteps {
   }
 }
 
-/** Waits for the recorded number of events, and briefly for surplus ones. Without a recording, waits for silence. */
+/**
+ * Waits for as many events as the recording has, then briefly for unexpected extra ones. Without a recording, waits until events
+ * stop arriving.
+ */
 async function waitForEvents(step: Step<"events" | "sync">, received: () => Message[]): Promise<void> {
   const count = () => received().flatMap(eventsOf).length;
   const timeoutMs = step.ms ?? receiveTimeoutMs;

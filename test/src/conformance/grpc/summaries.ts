@@ -8,7 +8,10 @@ import type { Header, Variables } from "./variables.ts";
 type WatchResponse = { header: Header; fragment: boolean; events: { kv: { mod_revision: string } }[] };
 type SnapshotResponse = { header: Header | null; remaining_bytes: string; blob: Buffer };
 
-/** Returns the events in the responses of one watch, and in `bad` the ordering guarantees that they violate. */
+/**
+ * Returns an object with the `events` in the responses of one watch. Its `bad` field lists the ordering guarantees that the
+ * responses violate.
+ */
 export function summarizeEvents(messages: readonly Message[], variables: Variables): Json {
   const responses = messages as readonly WatchResponse[];
   const type = schema.lookupType("mvccpb.Event");

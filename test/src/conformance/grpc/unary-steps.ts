@@ -1,4 +1,4 @@
-/** The steps that make unary gRPC calls. `scenario.ts` describes each. */
+/** Executes the scenario steps that make unary gRPC calls. `scenario.ts` describes each kind of step. */
 import { type Json, valueAt } from "../json.ts";
 import { pause, waitUntil } from "../wait-until.ts";
 import type { CallOptions, Connection, Outcome } from "./connection.ts";

@@ -20,7 +20,7 @@ const hexOf = (decimal: string): string => BigInt.asUintN(64, BigInt(decimal)).t
 
 /** The variables of one run of a scenario. */
 export class Variables {
-  /** The header at the start of the scenario. */
+  /** The response header that the server returned at the start of the scenario. */
   readonly start: Header;
   readonly #names: Record<Kind, Map<string, string>> = { L: new Map(), M: new Map(), T: new Map(), H: new Map() };
   readonly #values = new Map<string, string>();
@@ -38,7 +38,10 @@ export class Variables {
     }
   }
 
-  /** Returns the variable name of a value, and assigns one on first use. Members count from `$M0`, the server itself. */
+  /**
+   * Returns the variable name of a value, and assigns one on first use. Member variables start at `$M0`, which is the server
+   * itself. Other kinds start at 1.
+   */
   name(kind: Kind, value: string): string {
     const names = this.#names[kind];
     const name = names.get(value) ?? `$${kind}${kind === "M" ? names.size : names.size + 1}`;
@@ -47,22 +50,31 @@ export class Variables {
     return name;
   }
 
-  /** Returns the recorded form of a lease ID. */
+  /**
+   * Returns a lease ID as recordings store it: as a variable such as `$L1`. The IDs 0 and -1, and those that the scenario spells
+   * out, stay literal.
+   */
   lease(id: string): string {
     return this.#literalLeases.has(id) ? id : this.name("L", id);
   }
 
-  /** Returns the recorded form of a member ID. */
+  /**
+   * Returns a member ID as recordings store it: as a variable such as `$M1`. The ID 0, and IDs that the scenario spells out, stay
+   * literal.
+   */
   member(id: string): string {
     return this.#literalMembers.has(id) ? id : this.name("M", id);
   }
 
-  /** Returns the recorded form of a member's URL. */
+  /** Returns a member's URL as recordings store it: the placeholder `<url>`, unless the scenario's requests contain that URL. */
   url(url: string): string {
     return this.#literalUrls.has(url) ? url : "<url>";
   }
 
-  /** Returns the recorded form of a revision. Zero and negative numbers stay literal. */
+  /**
+   * Returns a revision as recordings store it: as an offset from the starting revision, such as `R+2`. Zero and negative numbers
+   * stay literal.
+   */
   revision(revision: string): string {
     if (BigInt(revision) <= 0n) return revision;
 
@@ -70,7 +82,10 @@ export class Variables {
     return offset < 0n ? `R${offset}` : `R+${offset}`;
   }
 
-  /** Replaces the lease ID at the end of a lock or election key with its variable. An unknown ID is replaced only if `mayNameLease`. */
+  /**
+   * Replaces the lease ID at the end of a lock or election key with its variable. An ID that has no variable yet is replaced only
+   * if `mayNameLease` is true.
+   */
   key(key: string, mayNameLease: boolean): string {
     return key.replace(/\/([0-9a-f]{1,16})$/, (suffix, hex: string) => {
       const id = BigInt.asIntN(64, BigInt(`0x${hex}`));
@@ -90,19 +105,22 @@ export class Variables {
     return text;
   }
 
-  /** Returns the value of a variable or relative revision, and other text unchanged. Throws for a variable without a value. */
+  /**
+   * Returns the value of a variable such as `$L1` or of a relative revision such as `R+3`. Any other text is returned unchanged.
+   * Throws for a variable without a value.
+   */
   resolve(text: string): string {
     if (/^R[+-]\d+$/.test(text)) return String(BigInt(this.start.revision) + BigInt(text.slice(1)));
     if (/^\$[LMTH]\d+$/.test(text) && !this.#values.has(text)) throw new Error(`${text} has no value yet`);
     return this.resolveText(text);
   }
 
-  /** Returns the value of a variable that has one, and other text unchanged. */
+  /** If `text` is the name of a variable that has a value, returns that value. Otherwise returns `text` unchanged. */
   resolveText(text: string): string {
     return this.#values.get(text) ?? text;
   }
 
-  /** Replaces each `<hex:$L1>` in a key with the ID. */
+  /** Replaces each placeholder such as `<hex:$L1>` in a key with that variable's ID in hexadecimal. */
   resolveKey(key: string): string {
     return key.replace(/<hex:(\$[LM]\d+)>/g, (_, name: string) => hexOf(this.resolve(name)));
   }

@@ -8,7 +8,7 @@ import type { HttpStep, Target } from "./scenario.ts";
 
 /** The state of one run of a scenario. */
 export interface Context extends Target {
-  /** The store's index at the start of the scenario. */
+  /** The index of the v2 store at the start of the scenario. */
   readonly base: number;
   readonly saved: Map<string, Exchange>;
 }
@@ -51,7 +51,10 @@ function lookUp(name: string, context: Context): Json {
   return separator === "." ? valueAt(parseJson(response.text), part) : shorthandValue(response, part);
 }
 
-/** Returns the part of a response that a shorthand such as `mi` names. Handles both flat responses and those with a `node`. */
+/**
+ * Returns the part of a response that a shorthand names, such as `mi` for `modifiedIndex`. The field may be at the top level of
+ * the body or inside its `node`.
+ */
 function shorthandValue(response: Exchange, shorthand: string): Json {
   const body = parseJson(response.text);
   const field = (name: string) => valueAt(body, `node.${name}`) ?? valueAt(body, name);

@@ -11,7 +11,7 @@ import type { Observed } from "./observe.ts";
 import type { Expected } from "./recording.ts";
 
 interface Comparison {
-  /** The store's index at the start of the scenario. */
+  /** The index of the v2 store at the start of the scenario. */
   readonly base: number;
   /** Whether to also compare the order of fields and the trailing newline. */
   readonly isStrict: boolean;
@@ -26,7 +26,7 @@ export function compareResponse(want: Expected, got: Observed, { base, isStrict 
   // Where etcd dropped the connection, any response is acceptable.
   if (want.status === "error") return [];
   if (got.status === "error") return ["status: the connection was dropped"];
-  // A pending watch may send its headers earlier than etcd did.
+  // Accept any status for a watch that is still pending, because the server may send its headers earlier than the recorded etcd did.
   if (want.status === 0 && want.isComplete === false && got.isComplete === false) return [];
 
   const differences: string[] = [];
@@ -46,7 +46,10 @@ export function compareResponse(want: Expected, got: Observed, { base, isStrict 
   return differences;
 }
 
-/** Returns whether a list consists of nodes. Their order is not recorded, because unpadded in-order keys sort differently at each base index. */
+/**
+ * Returns whether a list consists of v2 nodes. The order of such a list is not recorded, because in-order keys without zero
+ * padding sort differently depending on the index at which the scenario starts.
+ */
 export function isListing(items: readonly Json[]): boolean {
   return items.every((item) => valueAt(item, "key") !== undefined);
 }

@@ -1,7 +1,8 @@
 /**
- * Derives a recording from several runs at different base indexes, so that nobody has to guess which numbers are indexes. A value
- * that stays the same is literal, one that moves with the base is relative, and any other becomes `$any`.
- * Every list of values here has one item per run, in the order of `bases`.
+ * Derives a recording from several runs of a scenario that start at different v2 indexes (`bases`), so that nobody has to guess
+ * which numbers are indexes. A value that is the same in all runs is recorded literally, a value that moves with the base is
+ * recorded as an offset, and any other value becomes `$any`. Every list of values in this file has one item per run, in the order
+ * of `bases`.
  */
 import { isObject, type Json, type JsonObject, sortedBy, valueAt } from "../json.ts";
 import { isListing } from "./compare.ts";
@@ -10,7 +11,7 @@ import type { Expected } from "./recording.ts";
 
 type Bases = readonly number[];
 
-/** Returns the recording that matches the responses of all runs to one step. */
+/** Merges the responses that several runs got for one step into a single expected response that matches all of them. */
 export function mergeResponses(responses: readonly Observed[], bases: Bases): Omit<Expected, "step"> {
   const all = <Key extends keyof Observed>(key: Key) => responses.map((response) => response[key]);
   const status = shared(all("status")) ?? 0;
@@ -93,7 +94,7 @@ function mergeTokens(tokens: string[], bases: Bases): string | undefined {
   return `<${offset < 0 ? "" : "+"}${offset}${width}>`;
 }
 
-/** Returns the items of all runs by position, or `undefined` if the lengths differ. */
+/** Transposes the lists: item i of the result holds item i of every list. Returns `undefined` if the lists differ in length. */
 function transpose<Item>(lists: Item[][]): Item[][] | undefined {
   const length = shared(lists.map((items) => items.length));
   return length === undefined ? undefined : Array.from({ length }, (_, index) => lists.map((items) => items[index]!));

@@ -1,4 +1,7 @@
-/** Normalizes an HTTP response: addresses, times and IDs become placeholders. Indexes stay, for `merge.ts` and `compare.ts`. */
+/**
+ * Normalizes an HTTP response: addresses, times and IDs become placeholders. v2 indexes are left unchanged, because `merge.ts` and
+ * `compare.ts` handle them.
+ */
 import type { Exchange } from "../exchange.ts";
 import { isObject, type Json, type JsonObject, mapFields, parseJson, sortedBy, valueAt } from "../json.ts";
 import type { Context } from "./build-request.ts";
@@ -54,7 +57,7 @@ export function observe(response: Exchange, { step, context }: Source): Observed
   };
 }
 
-/** Returns the complete JSON documents of a body, which need no separator. Returns none if the body is other text. */
+/** Returns the complete JSON documents in a body. They need no separator between them. Returns an empty list if the body is not JSON. */
 export function documentsOf(text: string): Json[] {
   if (!/^\s*[[{]/.test(text)) return [];
 

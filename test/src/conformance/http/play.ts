@@ -21,7 +21,7 @@ interface Session extends Context {
   readonly background: Map<string, { step: HttpStep; exchange: Exchange }>;
 }
 
-/** The number of writes before each of the recorder's runs, which gives them different base indexes. */
+/** For each of the recorder's runs, the number of writes made before it, so that each run starts at a different v2 index. */
 const paddingWrites = [1, 7, 12];
 const repeatConnections = 8;
 const recordedResponseMsMax = 5_000;

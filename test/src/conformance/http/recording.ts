@@ -1,13 +1,17 @@
 /**
- * Reads and writes HTTP recordings. Only this file knows the abbreviations of the stored form. Responses are in the collection
- * `golden/DIALECT` and their requests in `scenarios`. A generated sequence has both in `random/DIALECT`.
+ * Reads and writes HTTP recordings. Only this file knows the abbreviations of the stored form. Responses are stored in the
+ * collection `golden/DIALECT`, and their requests in `scenarios`. A randomly generated scenario has both its requests and its
+ * responses in `random/DIALECT`.
  */
 import { join } from "node:path";
 import { readCollection, saveDocument } from "../collection.ts";
 import { type Json, type JsonObject, rewrite, sortedBy, valueAt } from "../json.ts";
 import { appliesTo, type Dialect, type HttpScenario, type HttpStep } from "./scenario.ts";
 
-/** A body by its kind: one JSON document, a stream of them, or text. An empty body has no field. */
+/**
+ * A response body, in the field for its kind: one JSON document, a stream of JSON documents, or text. For an empty body, no field
+ * is set.
+ */
 export type Body = { json?: Json; documents?: Json; text?: Json };
 
 /** The recorded response to one step. Headers and body may contain the patterns of `compare.ts`. */
@@ -17,9 +21,12 @@ export interface Expected {
   /** The HTTP status code. It is 0 if the headers had not arrived or the status varied, and `error` if etcd dropped the connection. */
   readonly status: number | "error";
   readonly headers: JsonObject | undefined;
-  /** `X-Etcd-Index`: an offset from the base index, `=N` for exactly N, `~` for any value, or `?` if it is optional. */
+  /**
+   * The expected `X-Etcd-Index` header: an offset from the index at the start of the scenario, `=N` for exactly N, `~` for any
+   * value, or `?` if the header is optional.
+   */
   readonly index: number | string | undefined;
-  /** Whether an awaited response had ended; `undefined` accepts both. */
+  /** For an `await` step, whether the response must have ended. If it is `undefined`, the response may be complete or not. */
   readonly isComplete: boolean | undefined;
   /** The expected body. If it is `undefined`, any body is accepted. */
   readonly body: Body | undefined;
@@ -36,13 +43,13 @@ export interface HttpRecording {
 interface StoredRecording {
   readonly name: string;
   readonly dialect: Dialect;
-  /** The distinct sets of headers. */
+  /** The distinct sets of response headers. Each response refers to one by its index in `h`. */
   readonly H: readonly JsonObject[];
   readonly steps: readonly StoredResponse[];
   readonly scenario?: Omit<HttpScenario, "steps"> & { readonly steps: readonly (HttpStep | string)[] };
 }
 
-/** `Expected` with short names; see `expandResponse`. */
+/** The stored form of `Expected`, with one-letter field names; see `expandResponse`. */
 interface StoredResponse {
   readonly i: number;
   readonly s: Expected["status"];
@@ -94,7 +101,10 @@ export function saveHttpRecording(folder: string, { dialect, scenario, responses
   saveDocument(join(folder, "golden", dialect), stored);
 }
 
-/** Expands a step that is abbreviated as `PUT ~/a|FORM|SAVE`, where `~` is `/v2/keys`, and a NUL stands for no form. */
+/**
+ * Expands a step that is abbreviated as `PUT ~/a|FORM|SAVE`. `~` stands for `/v2/keys`, and a NUL character as FORM means that
+ * there is no form body.
+ */
 function expandStep(step: HttpStep | string): HttpStep {
   if (typeof step !== "string") return step;
 

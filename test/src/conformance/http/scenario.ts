@@ -19,10 +19,10 @@ export interface HttpStep extends Restriction {
   readonly do?: string;
   readonly await?: string;
   readonly sleep?: number;
-  /** A note for the reader. */
+  /** A note for people who read the scenario. */
   readonly n?: string;
 
-  /** The body: URL-encoded, as JSON, or without a content type. */
+  /** The request body. `form` is sent as a URL-encoded form, `json` as JSON, and `raw` without a content type. */
   readonly form?: string | undefined;
   readonly json?: Json;
   readonly raw?: string;
@@ -37,11 +37,17 @@ export interface HttpStep extends Restriction {
   /** Name under which the response is saved for the templates of later steps. */
   readonly save?: string | undefined;
 
-  /** Name of a background request, for a later `await`. The step waits up to `settle` ms for the headers, then `after` ms more. */
+  /**
+   * If set, the request runs in the background under this name, for a later `await` step. This step waits up to `settle` ms for
+   * the response headers, then `after` ms more.
+   */
   readonly bg?: string;
   readonly settle?: number;
   readonly after?: number;
-  /** Timeout of `await`, which ends earlier if the response ends or has `events` documents. It then disconnects, unless `keepOpen`. */
+  /**
+   * Timeout of an `await` step. The wait ends earlier if the response ends or has `events` JSON documents. The step then
+   * disconnects, unless `keepOpen` is set.
+   */
   readonly ms?: number;
   readonly events?: number;
   readonly keepOpen?: boolean;
@@ -55,11 +61,11 @@ export interface HttpStep extends Restriction {
   readonly keep?: readonly string[];
   /** Name of a saved response whose numbers are subtracted from those in this step's response before comparing. */
   readonly delta?: string;
-  /** Whether lists of objects keep their order. By default they do if the request has `sorted=true`. */
+  /** Whether the order of lists of objects is compared. By default it is compared only if the request has `sorted=true`. */
   readonly ordered?: boolean;
 }
 
-/** A sequence of steps that starts without visible keys. */
+/** A sequence of steps that starts with a v2 store that has no keys, except possibly hidden ones. */
 export interface HttpScenario extends Restriction {
   readonly name: string;
   readonly desc?: string;
@@ -70,11 +76,14 @@ export interface HttpScenario extends Restriction {
   /** Whether the scenario needs a server of its own, started with the flags in `args`. */
   readonly isolated?: boolean;
   readonly args?: Readonly<Partial<Record<Dialect, string>>>;
-  /** Whether indexes are recorded as absolute values on a new server, not as offsets from the base index. */
+  /**
+   * Whether v2 indexes are recorded as absolute values on a new server, instead of as offsets from the index at the start of the
+   * scenario.
+   */
   readonly absolute?: boolean;
-  /** Hidden keys to delete afterwards. */
+  /** Hidden v2 keys to delete after the scenario. */
   readonly cleanup?: readonly string[];
-  /** The seed of a generated sequence. */
+  /** The random seed from which the steps were generated, if they were. */
   readonly seed?: number;
   readonly steps: readonly HttpStep[];
 }

@@ -35,7 +35,7 @@ test("readRecordFields() decodes any record that the generated codec encoded", (
   );
 });
 
-test("readRecordFields() and the generated codec decode a record with one changed byte alike, or both reject it", () => {
+test("given a record with one changed byte, readRecordFields() and the generated codec return the same fields, or both reject it", () => {
   const almost = fc.tuple(fc.uint8Array({ maxLength: 12 }), fc.nat(20), fc.nat(255));
   fc.assert(
     fc.property(almost, ([data, position, byte]) => {

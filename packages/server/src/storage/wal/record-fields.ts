@@ -38,7 +38,7 @@ function readAnyFields(buffer: Uint8Array, start: number, end: number, into: Rec
     const { type, crc, data } = walpb.Record.decode(buffer.subarray(start, end));
     into.type = type;
     into.crc = crc;
-    // The data are a view into the buffer, unless there are none.
+    // `data` is a view into `buffer`, so its `byteOffset` gives its position, unless it is empty.
     into.dataStart = data.byteLength === 0 ? end : data.byteOffset - buffer.byteOffset;
     into.dataEnd = into.dataStart + data.byteLength;
     return true;

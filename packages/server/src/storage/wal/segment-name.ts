@@ -7,7 +7,7 @@ import { WalCorruptionError } from "./wal-errors.ts";
 
 const pattern = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/;
 
-/** A segment's name and its parts. */
+/** A segment's file name, and the sequence number and first index that the name encodes. */
 export interface SegmentName {
   readonly name: string;
   readonly sequence: number;

@@ -1,20 +1,20 @@
 /**
- * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a
- * temporary name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is
- * overwritten. The caller must rename a file before its temporary name is reused. At most one spare file exists.
+ * Prepares the next segment while the current one fills. The file is created, locked, preallocated and synced under a temporary
+ * name, alternating between `0.tmp` and `1.tmp` as in etcd; a leftover from an earlier process is overwritten. The caller must
+ * rename a file before its temporary name is reused. At most one spare file exists.
  *
- * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records.
- * Appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
+ * If the file is taken before it is fully preallocated, preallocation stops and the file grows with its records. The reason is
+ * that appends are blocked until the file is ready, and zeroing a whole segment can take longer than an election timeout.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { type Clock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
 import type { Segment } from "./segment.ts";
 import { formatSegmentName } from "./segment-name.ts";
 
-/** Bytes preallocated per step, which bounds how long `take` waits. */
+/** Number of bytes preallocated per step. Preallocation can stop after any step, so this bounds how long `take` waits. */
 const stepBytes = 4 * 1024 * 1024;
 
-/** Free disk space reserved for the backend. Preallocation stops instead of using it. */
+/** Number of bytes of free disk space that are reserved for the backend. Preallocation stops early instead of using them. */
 const reserveBytes = 32 * 1024 * 1024;
 /** Maximum attempts, and the delay between them, for a directory fsync that fails for lack of file descriptors. */
 const syncTriesMax = 200;
@@ -36,7 +36,7 @@ export class SegmentSupply {
   /** Whether `take` is waiting for the file being prepared. */
   #isAwaited = false;
   #next: Promise<SpareSegment> | undefined;
-  /** The last preparation that settled, successfully or not. */
+  /** The promise of the last segment preparation that has settled, successfully or not. */
   #ended: Promise<SpareSegment> | undefined;
 
   constructor({ disk, clock }: { disk: Disk; clock: Clock }, options: { dir: string; sizeBytes: number }) {
@@ -46,7 +46,7 @@ export class SegmentSupply {
     this.#sizeBytes = options.sizeBytes;
   }
 
-  /** Starts preparing a file unless one is ready or in progress. A failure is reported by `take`. */
+  /** Starts preparing the next segment file, unless one is ready or being prepared. A failure is reported by `take`. */
   prepare(): void {
     if (this.#next !== undefined) return;
     this.#isAwaited = false;
@@ -63,7 +63,10 @@ export class SegmentSupply {
     return this.#next !== undefined && this.#next === this.#ended;
   }
 
-  /** Transfers the prepared file to the caller. Rejects with `DiskError`, after which the next call retries. */
+  /**
+   * Returns the preallocated segment file, which the caller then owns. Rejects with `DiskError` if the preparation failed, and the
+   * next call tries again.
+   */
   async take(): Promise<SpareSegment> {
     this.prepare();
     this.#isAwaited = true;
@@ -112,7 +115,7 @@ export class SegmentSupply {
       return { file, path };
     } catch (error) {
       await file?.close().catch(() => {});
-      // On a full disk the partial file would take space that the WAL and the backend need.
+      // Remove the partial file, because on a full disk it would take space that the WAL and the backend need.
       await this.#disk.remove(path).catch(() => {});
       throw error;
     }

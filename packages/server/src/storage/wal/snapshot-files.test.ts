@@ -136,7 +136,7 @@ test("saveStream() writes a valid snapshot file whose data is the concatenated p
   assert.deepEqual(raftpb.Snapshot.decode(outer.data), { ...snapshotOf(9), data });
 });
 
-test("a file from saveStream() with any flipped bit is rejected, except for three unused bits", async () => {
+test("loadNewest() rejects a file from saveStream() if any one bit is flipped, except for three unused bits", async () => {
   const { disk, files } = await setUp();
   const path = `${dir}/0000000000000001-0000000000000009.snap`;
   await files.saveStream(snapshotOf(9).metadata, piecesOf(Uint8Array.of(1, 2, 3)));

@@ -16,7 +16,7 @@ import { formatSegmentName, type SegmentName } from "./segment-name.ts";
 const fileName = "synced.tmp";
 const checkedBytes = 24;
 const markBytes = 28;
-/** Minimum interval between two writes of the mark, so that a busy WAL does not add a write to every fsync. */
+/** Minimum interval between two writes of the sync mark, so that a busy WAL does not add a write to every fsync. */
 const intervalMs = 10;
 /** The delay before retrying after the mark's file could not be created. */
 const retryMs = 1000;
@@ -27,13 +27,16 @@ export interface SyncedEnd {
   readonly offset: number;
 }
 
-/** The directory and metadata of a log. The metadata seeds the checksum, so the mark of another log is ignored. */
+/**
+ * The directory and metadata of a WAL. The metadata seeds the checksum of the sync mark, so that a mark written for another WAL is
+ * ignored.
+ */
 export interface MarkedLog {
   readonly dir: string;
   readonly metadata: Uint8Array;
 }
 
-/** Returns the position in the mark of a log; undefined if there is no valid mark. */
+/** Reads a WAL's sync mark, and returns the position up to which the WAL was synced. Returns undefined if there is no valid mark. */
 export async function readSyncMark(disk: Disk, { dir, metadata }: MarkedLog): Promise<SyncedEnd | undefined> {
   const path = `${dir}/${fileName}`;
   if ((await disk.stat(path)) === undefined) return undefined;

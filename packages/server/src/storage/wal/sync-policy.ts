@@ -14,19 +14,20 @@ export const syncModes = ["adaptive", "direct", "pool"] as const;
 export type SyncMode = (typeof syncModes)[number];
 
 /**
- * Average fsync latency above which the thread pool is used. Measured with fsyncs of 0.2 to 0.3 ms (twice that under
- * CPU contention): direct mode makes puts 5 to 10 % faster, and lowers their CPU cost by as much.
+ * Maximum average fsync latency for running fsyncs on the main thread. Above it, the thread pool is used. Measured with fsyncs of
+ * 0.2 to 0.3 ms (twice that under CPU contention), using the main thread makes puts 5 to 10 % faster, and lowers their CPU cost by
+ * as much.
  */
 const directAverageMsMax = 1;
 /** The latency above which a direct fsync counts as a stall. */
 const stallMs = 5;
 const pauseMsMin = 50;
 const pausePerStall = 10;
-/** Maximum latency of a thread pool fsync that re-enables direct mode. */
+/** Maximum latency that an fsync in the thread pool may have for fsyncs to move back to the main thread. */
 const poolMsPromising = 1;
-/** Maximum size of a write that is synced directly. Larger writes are slow to sync, so they use the thread pool. */
+/** Maximum size of a write whose fsync runs directly on the main thread. Larger writes are slow to sync, so they use the thread pool. */
 const directBytesMax = 512 * 1024;
-/** Maximum number of consecutive direct fsyncs without yielding to the event loop. */
+/** Maximum number of consecutive fsyncs on the main thread without yielding to the event loop. */
 const directRunMax = 4;
 const weight = 1 / 16;
 
@@ -47,14 +48,18 @@ export class SyncPolicy {
   }
 
   /**
-   * Returns whether to sync directly after writing `bytes`. `run` is the number of direct fsyncs so far in this turn.
+   * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of main-thread fsyncs so
+   * far in this event loop turn.
    */
   choosesDirect(bytes: number, run: number): boolean {
     if (this.#mode !== "adaptive") return this.#mode === "direct";
     return this.#direct && bytes <= directBytesMax && run < directRunMax;
   }
 
-  /** Records a direct fsync that ended at `nowMs`. */
+  /**
+   * Records the duration of an fsync that ran on the main thread and ended at `nowMs`. If such fsyncs are too slow, switches to
+   * the thread pool for a while.
+   */
   tookDirect(durationMs: number, nowMs: number): void {
     this.#averageMs += (durationMs - this.#averageMs) * weight;
     const stalled = durationMs > stallMs;
@@ -63,10 +68,13 @@ export class SyncPolicy {
     this.#pausedUntilMs = nowMs + Math.max(pauseMsMin, stalled ? pausePerStall * durationMs : 0);
   }
 
-  /** Records a thread pool fsync that ended at `nowMs`. */
+  /**
+   * Records the duration of a thread pool fsync that ended at `nowMs`. If it was fast and the backoff is over, fsyncs move back to
+   * the main thread.
+   */
   tookPool(durationMs: number, nowMs: number): void {
     if (this.#direct || nowMs < this.#pausedUntilMs || durationMs > poolMsPromising) return;
-    // Lower the stale average, which would otherwise disable direct mode again at the next fsync.
+    // Lower the outdated average latency, which would otherwise move fsyncs back to the thread pool after the next one.
     this.#averageMs = Math.min(this.#averageMs, directAverageMsMax / 2);
     this.#direct = true;
   }

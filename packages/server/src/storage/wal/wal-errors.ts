@@ -1,6 +1,6 @@
 /**
- * The errors after which a log cannot be used. A corrupt log needs an operator. A failed one needs a restart, because after a failed
- * write or sync the contents of the disk are unknown. Each message names the file and the repair.
+ * The errors after which a WAL cannot be used. A corrupt WAL needs repair by an operator. A failed write or sync needs a restart,
+ * because the contents of the disk are then unknown. Each message names the file and the repair.
  */
 import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 
@@ -29,7 +29,7 @@ export class WalCorruptionError extends Error {
   }
 }
 
-/** A write or fsync failed (see `cause`). This append and all later ones fail, and none of them was acknowledged. */
+/** Thrown when a WAL write or fsync failed (see `cause`). The affected append and all later ones fail without being acknowledged. */
 export class WalFailedError extends Error {
   override readonly name = "WalFailedError";
 

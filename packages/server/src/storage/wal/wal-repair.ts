@@ -12,8 +12,8 @@ import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
 /**
- * Bytes preallocated before the first append. The size is small, because startup waits for it. The next segment is fully
- * preallocated while this one fills.
+ * Number of bytes preallocated before the first append. It is small, because startup waits for this preallocation. The next
+ * segment is fully preallocated while the current one fills.
  */
 export const firstRoomBytes: number = 1024 * 1024;
 
@@ -29,9 +29,10 @@ export interface ReadLog {
 }
 
 /**
- * Truncates the segment after its last record and preallocates it again. If the space is already zeroed, as after a
- * clean shutdown and most crashes, it is kept. Resolves, once the segment and its records are durable, with the size at
- * which it is full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are missing.
+ * Truncates the last segment after its last record and preallocates it again. If the space after that record is already zeroed, as
+ * after a clean shutdown and most crashes, it is left as it is. Resolves, once the segment and its records are durable, with the
+ * size in bytes at which the segment counts as full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are
+ * missing and `acceptsLostEnd` is not set.
  */
 export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
   const { disk, log } = deps;
@@ -47,7 +48,8 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   } else if (end.torn) {
     log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
   }
-  // After a failed fsync Linux keeps the pages readable but marks them clean. Rewrite them, so that they reach the disk.
+  // Rewrite everything after the sync mark, so that it reaches the disk. After a failed fsync, Linux keeps the pages readable but
+  // marks them clean, so another fsync alone would not write them.
   if (synced !== undefined) {
     const from = synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
     await copy(file, file, { from, to: end.offset });
@@ -74,7 +76,7 @@ function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog)
   return { file, offset: end.offset, expected: `synced records up to offset ${offset}`, found };
 }
 
-/** Returns whether a range of the file is all zeros. Reading it is faster than rewriting it. */
+/** Returns whether a range of the file is all zeros. Checking is faster than zeroing the range again. */
 async function isZeroBetween(file: DiskFile, from: number, to: number): Promise<boolean> {
   const piece = new Uint8Array(copyBytes);
   for (let at = from; at < to; ) {
@@ -95,7 +97,7 @@ function isZero(bytes: Uint8Array, count: number): boolean {
   return found === 0;
 }
 
-/** Copies the segment to a file named `.broken` for inspection. A disk without room for the copy does not prevent the start. */
+/** Copies the segment to a file with the suffix `.broken` for inspection. If the disk has no room for the copy, the member still starts. */
 async function keepBroken(
   { disk, log }: { disk: Disk; log: Logger },
   { file, dir }: { file: DiskFile; dir: string },

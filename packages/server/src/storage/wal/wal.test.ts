@@ -293,7 +293,7 @@ test("without disk space for the next segment the log stays usable, and rotates 
   assert.equal((await openWal(fakes)).entries.length, 10);
 });
 
-test("open() refuses a log with a missing segment, and one whose segments do not follow each other", async () => {
+test("open() refuses a log with a missing segment, and a log in which a segment does not continue the previous one's checksum", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   for (let index = 1; index <= 10; index++) await appended(wal, { entries: [large(index)] });
@@ -366,7 +366,7 @@ test("a batch appended from an acknowledgement callback is not lost and causes n
   assert.equal(ended.length, 5000);
 });
 
-test("open() rejects a segment without its initial records, because later writes would depend on earlier segments", async () => {
+test("open() rejects a last segment that lacks its initial records, because later writes would depend on earlier segments", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, { segmentSizeBytes: 4096 });
   for (let index = 1; index <= 10; index++) await appended(wal, { entries: [large(index)] });

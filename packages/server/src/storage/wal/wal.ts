@@ -23,7 +23,7 @@ import { declareWalMetrics } from "./wal-metrics.ts";
 import { firstRoomBytes, makeWritable } from "./wal-repair.ts";
 import { writeAt } from "./write-at.ts";
 
-/** etcd's segment size. The batch that fills a segment may exceed it. */
+/** Default size of a WAL segment, the same as in etcd. The last batch of a segment may make the file larger than this. */
 const defaultSegmentSizeBytes = 64_000_000;
 /** Default minimum number of segments to keep, the same as etcd's default for `--max-wals`. */
 const defaultSegmentsKept = 5;
@@ -151,8 +151,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Returns the snapshots recorded in the log that raft may start from, oldest first: their index was committed. Reads all
-   * segments and changes nothing, not even a torn end.
+   * Returns the snapshot records in the WAL whose index is committed, oldest first. Raft may start from any of them. Reads all
+   * segments, and changes nothing: it does not even repair a torn last record.
    */
   static async validSnapshots(deps: Pick<WalDeps, "disk">, options: { dir: string }): Promise<walpb.Snapshot[]> {
     const { dir } = options;
@@ -163,8 +163,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Reads the WAL from a snapshot, without a lock or a repair. If another process is writing it, a concurrent append can cause
-   * a `WalCorruptionError`, and the removal of a segment can cause `ENOENT`.
+   * Reads the hard state and the entries after `snapshot`, without locking or repairing the WAL. If another process is writing the
+   * WAL, a concurrent append can cause a `WalCorruptionError`, and the removal of a segment can cause `ENOENT`.
    */
   static async read(
     { disk }: Pick<WalDeps, "disk">,
@@ -191,8 +191,8 @@ export class Wal extends LogWriter {
   }
 
   /**
-   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least
-   * `segmentsKept`.
+   * Removes the segments that hold only entries before the snapshot at `index`, oldest first, but keeps at least `segmentsKept`
+   * segments.
    */
   release(index: number): Promise<void> {
     assert(!this.isClosed, "release in a closed log");

@@ -7,7 +7,7 @@ export const derTags = {
   utcTime: 0x17,
   generalizedTime: 0x18,
   sequence: 0x30,
-  /** `[3]`, which holds the extensions of a certificate. */
+  /** The context-specific tag `[3]`, which holds the extensions of a certificate. */
   context3: 0xa3,
 } as const;
 

@@ -15,7 +15,7 @@ import { type DerElement, derElements, derTags } from "./der.ts";
 /** The role in which a certificate is presented. */
 export type CertificatePurpose = "client" | "server";
 
-/** OpenSSL verification errors for certificates that Go may accept. */
+/** OpenSSL verification errors that can occur for a certificate that Go would accept. */
 const doubtful: readonly unknown[] = [
   "CERT_SIGNATURE_FAILURE",
   "DEPTH_ZERO_SELF_SIGNED_CERT",
@@ -26,7 +26,8 @@ const doubtful: readonly unknown[] = [
 const anyPurpose = "2.5.29.37.0";
 const purposes = { client: "1.3.6.1.5.5.7.3.2", server: "1.3.6.1.5.5.7.3.1" } as const;
 /**
- * DER OIDs of key usage, SAN, basic constraints and extended key usage, which are checked here or earlier by OpenSSL.
+ * The certificate extensions that are checked here or earlier by OpenSSL, as DER-encoded OIDs: key usage, SAN, basic constraints
+ * and extended key usage.
  */
 const understood: readonly string[] = ["551d0f", "551d11", "551d13", "551d25"];
 const basicConstraints = "551d13";
@@ -71,7 +72,10 @@ export function hasTrustedPath(authorities: readonly X509Certificate[], refused:
   return false;
 }
 
-/** Returns true if a certificate may be part of a path, regardless of its issuer. */
+/**
+ * Returns true if a certificate passes the checks that do not involve its issuer: validity period, purpose, RSA key size,
+ * signature algorithm and extensions.
+ */
 function isSound(certificate: X509Certificate, { purpose, wallMs }: RefusedCertificate): boolean {
   const isInForce = Date.parse(certificate.validFrom) <= wallMs && wallMs <= Date.parse(certificate.validTo);
   const rsaBits = certificate.publicKey.asymmetricKeyDetails?.modulusLength ?? rsaBitsMin;
@@ -83,9 +87,9 @@ function isSound(certificate: X509Certificate, { purpose, wallMs }: RefusedCerti
   return isInForce && hasPurpose && rsaBits >= rsaBitsMin && isPlain(certificate);
 }
 
-/** Returns true if a certificate has an accepted signature algorithm, and no extension that would need another check. */
+/** Returns true if a certificate has an accepted signature algorithm, no name or policy constraints, and no unknown critical extension. */
 function isPlain(certificate: X509Certificate): boolean {
-  // The signature algorithm is the first sequence, after the version and the serial number.
+  // The signature algorithm is the first field of type SEQUENCE. Only the version and the serial number precede it.
   const signature = fieldsOf(certificate).find(({ tag }) => tag === derTags.sequence);
   if (!soundSignature.test(idOf(signature?.content))) return false;
 
@@ -114,7 +118,7 @@ function extensionsOf(certificate: X509Certificate): DerElement[] {
   return derElements(derElements(extensions?.content)[0]?.content);
 }
 
-/** Returns the leading object identifier (OID) of these elements, in hexadecimal. */
+/** Returns the object identifier (OID) that is the first of the DER elements, in hexadecimal. */
 function idOf(elements: Uint8Array | undefined): string {
   return Buffer.from(derElements(elements)[0]?.content ?? []).toString("hex");
 }

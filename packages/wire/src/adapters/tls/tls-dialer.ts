@@ -25,7 +25,7 @@ export interface TlsDialerOptions {
   readonly cert?: Pem;
   readonly key?: Pem;
   readonly passphrase?: string;
-  /** A file to use instead of `ca`. An empty string, the value of an unset flag, selects the system's and Node's CAs. */
+  /** Path of a CA file to use instead of `ca`. An empty string, the value of an unset flag, selects the system's and Node's CAs. */
   readonly caFile?: string;
   /** Files to use instead of `cert` and `key`. An empty string means no file. */
   readonly certFile?: string;
@@ -66,7 +66,8 @@ export class TlsDialer {
     };
     if (certFile !== "") this.#own = new WatchedFiles([certFile, keyFile], readOwn);
 
-    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload it is refused as partly written.
+    // As in Go, an empty CA file is accepted at startup, and no server is trusted. On reload an empty file is refused, because it is
+    // assumed to be partly written.
     const readTrusted = () =>
       this.#trusted === undefined ? usableCertificates(readFileSync(caFile)) : readCertificates(caFile);
     if (caFile !== "") this.#trusted = new WatchedFiles([caFile], readTrusted);
@@ -90,7 +91,7 @@ export class TlsDialer {
 
   /** Returns the options with which `https.request` connects through this dialer. */
   requestOptions(): RequestOptions {
-    // With any agent, even `false`, Node would ignore `createConnection`.
+    // Set `agent` to undefined, because with any other value, even `false`, Node would ignore `createConnection`.
     return {
       agent: undefined,
       defaultPort: 443,
@@ -116,7 +117,7 @@ export class TlsDialer {
     const secureContext = createSecureContext({
       ...this.#identity(),
       ca,
-      // As in Go, every trusted certificate is an anchor, and 1,024-bit RSA keys are allowed.
+      // As in Go, every trusted certificate is a trust anchor, even an intermediate one, and 1,024-bit RSA keys are allowed.
       allowPartialTrustChain: true,
       ciphers: hasOwnCipherList() ? undefined : `${DEFAULT_CIPHERS}:@SECLEVEL=1`,
     });

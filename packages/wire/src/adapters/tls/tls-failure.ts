@@ -3,7 +3,7 @@
  * marks an alert from the other side; all other errors were detected locally.
  */
 
-/** Go's texts for TLS alerts, keyed by OpenSSL name, where the two differ. */
+/** Map from the OpenSSL name of a TLS alert to Go's message, for the alerts where the two differ. */
 const alerts: Readonly<Record<string, string>> = {
   CERTIFICATE_EXPIRED: "expired certificate",
   CERTIFICATE_REVOKED: "revoked certificate",
@@ -14,7 +14,7 @@ const alerts: Readonly<Record<string, string>> = {
 };
 
 const unknownAuthority = "certificate signed by unknown authority";
-/** Go's texts for OpenSSL's certificate verification errors. */
+/** Map from OpenSSL's certificate verification error codes to Go's error messages. */
 const verdicts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: "certificate has expired or is not yet valid",
   CERT_NOT_YET_VALID: "certificate has expired or is not yet valid",
@@ -28,7 +28,7 @@ const verdicts: Readonly<Record<string, string>> = {
 };
 
 const noHandshake = "first record does not look like a TLS handshake";
-/** Go's texts for locally detected handshake errors, keyed by OpenSSL name. */
+/** Map from the OpenSSL name of a locally detected handshake error to Go's message for that error. */
 const reasons: Readonly<Record<string, string>> = {
   HTTP_REQUEST: noHandshake,
   NO_SHARED_CIPHER: "no cipher suite supported by both client and server",

@@ -1,7 +1,7 @@
 /**
- * Reads certificates and private keys tolerantly: PEM with comments between blocks, any line endings or a byte order
- * mark, and keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal
- * routine or silently skip the rest of a bundle.
+ * Reads certificates and private keys. It accepts PEM with comments between blocks, any line endings or a byte order mark, and
+ * keys in PKCS #8, PKCS #1 or SEC 1. Errors name the file and the fix, whereas OpenSSL would name an internal routine or silently
+ * skip the rest of a bundle.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
@@ -47,8 +47,8 @@ export function usableCertificates(bytes: Uint8Array): X509Certificate[] {
 }
 
 /**
- * Returns the certificates in a file, in order. Throws if there is none, or if one is malformed. `isLenient` skips
- * malformed certificates, for the system CA bundle, which the operator does not maintain.
+ * Returns the certificates in a file, in order. Throws if there is none, or if one is malformed. With `isLenient`, malformed
+ * certificates are skipped instead. That is meant for the system CA bundle, which the operator does not maintain.
  */
 export function readCertificates(file: string, { isLenient = false } = {}): X509Certificate[] {
   return explained(file, (bytes) => {
@@ -89,7 +89,7 @@ function readPrivateKey(bytes: Uint8Array): KeyObject {
   if (block === undefined) throw new Error(`no private key in PEM form${hint(bytes, "pkey")}`);
   if (block.isEncrypted)
     throw new Error("the private key is encrypted, which is not supported: remove the passphrase with openssl pkey");
-  // Try every format, because tools disagree about which PEM label denotes which.
+  // Try every format, because tools disagree about which PEM label denotes which format.
   for (const type of ["pkcs8", "pkcs1", "sec1"] as const) {
     try {
       return createPrivateKey({ key: block.der, format: "der", type });

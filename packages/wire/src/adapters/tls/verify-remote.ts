@@ -5,7 +5,7 @@ import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
 import { type TlsError, tlsFailure, verificationFailure } from "./tls-failure.ts";
 
-/** OpenSSL's verification result for the remote certificate, and what to verify it for. */
+/** OpenSSL's verification result for the remote certificate, and the purpose for which the certificate must be valid. */
 export interface Verdict {
   /** OpenSSL's verification error, with Node's code; null or undefined on success. */
   readonly error: TlsError | null | undefined;
@@ -29,8 +29,9 @@ interface Verified {
 }
 
 /**
- * Returns the remote certificate if it is trusted, and otherwise an error with Node's code. Throws if Node cannot parse it. Do not test the
- * result with `instanceof Error`, which is false for Node's own errors in a `vm` context such as Jest's.
+ * Returns the remote certificate if it is trusted, and otherwise an error with Node's error code. Throws if Node cannot parse the
+ * certificate. Do not test the result with `instanceof Error`, which is false for Node's own errors in a `vm` context such as
+ * Jest's.
  */
 export function verifyRemote(socket: TLSSocket, verification: Verification): Verified | Error {
   const { error, purpose, host, authorities, wallMs, needsChain = false } = verification;
@@ -46,7 +47,10 @@ export function verifyRemote(socket: TLSSocket, verification: Verification): Ver
   return mismatch ?? { names, chain };
 }
 
-/** Returns the peer's chain. Before Node 24, this works only once on a client socket: later certificate getters return nothing. */
+/**
+ * Returns the peer's certificate chain. Before Node 24, this works only once on a client socket: later calls of its certificate
+ * getters return nothing.
+ */
 function takeChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
   for (let one = socket.getPeerX509Certificate(); one !== undefined; one = one.issuerCertificate) chain.push(one);
@@ -80,7 +84,7 @@ export function connectVerified(
   });
 
   socket.once("secureConnect", () => {
-    // Despite its declared type, this is the error code as a string.
+    // Despite its declared type, `authorizationError` is the error code as a string.
     const code = String(socket.authorizationError);
     const error = socket.authorized ? undefined : { code, message: code };
     const host = options.servername || options.host || "localhost";

@@ -11,7 +11,7 @@ export class WatchedFiles<T> {
   #fingerprint: string;
   #value: T;
 
-  /** Reads the files, and throws if `read` does. */
+  /** Calls `read` to load the initial value, and throws if `read` throws. */
   constructor(files: readonly string[], read: () => T) {
     this.#files = files;
     this.#read = read;
@@ -29,7 +29,7 @@ export class WatchedFiles<T> {
     const fingerprint = this.#readFingerprint();
     if (fingerprint === this.#fingerprint) return false;
     const value = this.#read();
-    // The files changed during the read, so the value may be inconsistent.
+    // If the files changed during the read, discard the value, because it may be inconsistent.
     if (this.#readFingerprint() !== fingerprint) return false;
     this.#value = value;
     this.#fingerprint = fingerprint;

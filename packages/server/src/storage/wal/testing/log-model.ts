@@ -37,8 +37,9 @@ export class LogModel {
   }
 
   /**
-   * Returns the shortest prefix that includes all durable records and matches the recovered state, or undefined. A
-   * leader's snapshot directly after it may or may not be on disk; it stays pending, because the leader will resend it.
+   * Returns a model of the shortest prefix of `records` that includes all durable records and matches the recovered state, or
+   * undefined if there is none. If a leader's snapshot record directly follows that prefix, it may or may not be on disk. The
+   * returned model keeps that snapshot as `pending`, because the leader will resend it.
    */
   explain(recovered: Recovered): LogModel | undefined {
     const reached = new LogModel();
