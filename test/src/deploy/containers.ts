@@ -1,6 +1,6 @@
 /**
- * Builds both images with buildah, in a storage of their own, and runs the installers' containers in them. Needs root. No image is
- * pulled: a Debian root file system, such as `debootstrap` writes, stands for the base images.
+ * Builds both images with buildah, in a separate container storage, and runs the installers' containers from them. Needs root. No
+ * image is pulled: a Debian root file system, such as `debootstrap` writes, replaces the base images.
  */
 import assert from "node:assert/strict";
 import { mkdirSync } from "node:fs";

@@ -12,7 +12,7 @@ const arbitraryUid = 1_000_650_000;
 /** Environment that makes any Node load libatomic, which nodejs.org builds need since Node 25. The base image lacks the library. */
 const needsLibatomic = { LD_PRELOAD: "libatomic.so.1" };
 
-/** The result of a stage: its root directory and the settings for running it. */
+/** The result of a Dockerfile build stage: its root directory and the settings for running it. */
 interface Stage {
   readonly root: string;
   cwd: string;
@@ -22,7 +22,10 @@ interface Stage {
   command: string[];
 }
 
-/** Builds from a clone of the working tree's HEAD, or from the release archive, then serves a put as an arbitrary user. */
+/**
+ * Builds the image from a clone of the working tree's HEAD, or from the release archive. Then checks that it serves a put when run
+ * as an arbitrary user.
+ */
 export async function checkImage(dir: string, { fromClone }: { readonly fromClone: boolean }): Promise<void> {
   const context = join(dir, "context");
   if (fromClone) await output(["git", "clone", "--quiet", workingTree, context]);

@@ -18,7 +18,7 @@ const timeoutMs = 180_000;
 const pollMs = 300;
 const restartDelayMs = 1_000;
 
-/** Like `eventually`, but polls slowly: most checks start a process, or leave a line in a pod's log. */
+/** Like `eventually`, but polls slowly, because most checks start a process or add a line to a pod's log. */
 export function until<T>(what: string, check: () => Promise<T | undefined>): Promise<T> {
   return eventually(what, () => sleep(pollMs).then(check), timeoutMs);
 }
@@ -34,7 +34,7 @@ interface Pod {
 /** The pods of the StatefulSet `etcd` in one namespace. */
 export class LocalPods {
   readonly pods = new Map<number, Pod>();
-  /** The PATH of the pods that are created from now on, which stands for their image. */
+  /** The PATH for pods that are created from now on. It selects their programs, and so simulates their container image. */
   image = imagePath;
   readonly #api: ApiServer;
   readonly #namespace: string;
@@ -101,7 +101,7 @@ export class LocalPods {
     }
   }
 
-  /** Changes the size as `kubectl scale` does, without Helm. Does not start or delete pods. */
+  /** Sets the StatefulSet's replica count as `kubectl scale` does, without Helm. Does not start or delete pods. */
   async scale(replicas: number): Promise<void> {
     const path = `${this.#statefulSetPath}/scale`;
     const { body } = await this.#api.request({ path });
@@ -132,7 +132,7 @@ export class LocalPods {
     return response?.ok === true;
   }
 
-  /** Returns the directory that stands for the volume of a pod. */
+  /** Returns the local directory that simulates a pod's volume. */
   volumeOf(ordinal: number): string {
     return join(this.#dir, `volume-${ordinal}`);
   }

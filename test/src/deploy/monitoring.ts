@@ -10,7 +10,7 @@ import { eventually, freePorts, type Message, PostgresProcess } from "../harness
 import { deployDir, imagePath, output, Service } from "./programs.ts";
 
 const rules = join(deployDir, "prometheus/alerts.yml");
-/** Metrics that exist only after the failure that they count. */
+/** Metrics that appear only after the first failure of the kind that they count. */
 const failureMetrics = ["etcd_network_disconnected_peers_total"];
 
 /** Checks the alert rules and the Grafana dashboard against clusters under load. */
@@ -66,7 +66,7 @@ function startPrometheus(dir: string, { port, jobs }: { port: number; jobs: Reco
   return new Service(["prometheus", ...files, `--web.listen-address=127.0.0.1:${port}`]);
 }
 
-/** Returns true if a query returns a number, otherwise undefined. */
+/** Returns true if a Prometheus query returns a finite number, and otherwise undefined. */
 async function hasData(port: number, query: string): Promise<true | undefined> {
   const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${new URLSearchParams({ query })}`);
   const { data, error } = (await response.json()) as Message;
@@ -88,7 +88,10 @@ function queries(): string[] {
   ];
 }
 
-/** Starts the three services as `docker-compose config` resolves them, plus backup and audit log. `ports` lists client ports first. */
+/**
+ * Starts the compose file's three services as local processes, as `docker-compose config` resolves them, with backup and the audit
+ * log enabled. `ports` lists the client ports first.
+ */
 async function startComposeMembers(
   dir: string,
   { ports, archive }: { ports: readonly number[]; archive: string },

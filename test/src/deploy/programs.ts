@@ -8,7 +8,7 @@ import { workingTree } from "../upgrade/index.ts";
 /** The values of environment variables, by name. */
 export type Environment = Readonly<Record<string, string>>;
 
-/** The directory of the files under test. */
+/** The `deploy/` directory, which contains the files under test. */
 export const deployDir = join(workingTree, "deploy");
 
 /** A PATH on which `etcd`, `etcdctl` and `etcdutl` are those of the working tree, as in the image. */
@@ -28,7 +28,7 @@ export async function output(
 /** A long-running program in its own process group. As in a container, everything in the group ends with the first process. */
 export class Service {
   isRunning = true;
-  /** Resolves with the exit code, or null after a signal. */
+  /** Resolves with the exit code, or with null if a signal killed the program. */
   readonly exited: Promise<number | null>;
   readonly pid: number;
   readonly #program: Program;
@@ -54,7 +54,7 @@ export class Service {
     return this.#program.output;
   }
 
-  /** Sends a signal to the first process, and resolves with its exit code. */
+  /** Sends a signal to the group's first process, and resolves with its exit code. */
   stop(name: NodeJS.Signals = "SIGTERM"): Promise<number | null> {
     if (this.isRunning) signal(this.pid, name);
     return this.exited;

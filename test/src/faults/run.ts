@@ -1,7 +1,8 @@
 /**
- * Fails the system calls of real LMDB with strace: each write, sync and rename of commits, a defragmentation and a replacement, one per
- * run, with EIO or ENOSPC. The process must not die of a signal or sync a file again after a failed sync, and the store must then hold its
- * last durable commit or the one in flight. Last, a real server gets the same faults, must exit with 1, and must lose no acknowledged put.
+ * Uses strace to fail the system calls of real LMDB with EIO or ENOSPC, one call per run. It covers each write, sync and rename of
+ * commits, of a defragmentation and of a store replacement. The process must not die of a signal, or sync a file again after a
+ * failed sync. The store must then hold its last durable commit or the one in flight. Finally, a real server gets the same faults,
+ * must exit with 1, and must lose no acknowledged put.
  */
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, realpathSync, rmSync } from "node:fs";
@@ -47,7 +48,10 @@ function strace(trace: string, { paths, fault }: { paths: readonly string[]; fau
   ];
 }
 
-/** Runs the workload on a copy of a store, checks the outcome, and returns the recorded calls. */
+/**
+ * Runs the workload under strace on a copy of a store, with `fault` injected if given. Checks the outcome, and returns the
+ * recorded system calls.
+ */
 async function tryFault(template: string, fault?: string): Promise<string[]> {
   const store = `${template}-${fault ?? "none"}`.replaceAll(/[:=]/g, "-");
   cpSync(template, store, { recursive: true });
@@ -114,7 +118,10 @@ async function tryServer(binary: string, { dataDir, fault }: { dataDir: string; 
   assert.ok(Number(count) >= acknowledged, `${fault}: ${count} of ${acknowledged} puts are left`);
 }
 
-/** Creates a template store. Returns its path and the faults to inject: one in `every` of the workload's, plus all of `fdatasync`. */
+/**
+ * Creates a template store. Returns its path and the faults to inject: one in every `every` of the workload's possible faults,
+ * plus all `fdatasync` faults.
+ */
 async function planFaults(dir: string, every: number): Promise<{ template: string; faults: string[] }> {
   const template = join(realpathSync(dir), "store");
   assert.equal((await run([process.execPath, workload, template, "check"])).code, 0);
@@ -132,7 +139,8 @@ async function tryFaults(template: string, faults: readonly string[]): Promise<s
     if (trace.some((line) => line.includes("(INJECTED)"))) injectedCount++;
   }
 
-  // A run that makes fewer calls than the recorded one does not reach its fault, and proves nothing.
+  // A run that makes fewer calls than the recorded run may never reach the call that is to fail, so require that most faults were
+  // injected.
   const summary = `${injectedCount} of ${faults.length} faults were injected`;
   assert.ok(injectedCount > faults.length / 2, `only ${summary}`);
   return summary;

@@ -22,7 +22,7 @@ export function createArtifactsFolder(name: string): string {
   return mkdtempSync(join(parent, `${fileName(name)}-`));
 }
 
-/** The artifacts of one run. It records this process's output until `close`. */
+/** The folder of logs from one suite run. This process's own output is recorded there until `close` is called. */
 export class Artifacts {
   readonly dir: string;
   readonly #restoreStreams: (() => void)[];
@@ -52,7 +52,7 @@ export class Artifacts {
     child.once("close", (code, signal) => append(`# ${new Date().toISOString()} exited with ${signal ?? code}\n`));
   }
 
-  /** Stops recording, and removes the folder unless it is to be kept. */
+  /** Stops recording, and removes the artifacts folder unless `keep` is set. */
   close({ keep }: { keep: boolean }): void {
     this.#isClosed = true;
     process.env[variable] = dirname(this.dir);

@@ -12,7 +12,10 @@ import type { Message } from "./etcd-client.ts";
 const reported = { problems: 1, excused: 0 };
 const excused = { problems: 0, excused: 1 };
 
-/** A bystander with a TTL of 2 s, and its only member. Every read of the lock's key returns nothing, so the lock looks lost. */
+/**
+ * A fixture with a bystander whose lease has a TTL of 2 s, and a fake member. Every read of the lock's key returns nothing, so the
+ * lock looks lost.
+ */
 class Scene {
   readonly view: BystanderView;
   readonly lease: BystanderLease;
@@ -85,7 +88,7 @@ describe("a lost lock", () => {
     assert.deepEqual(scene.verdict, reported);
   });
 
-  it("a lock lost after a long pause is excused if the only acknowledgement since then is for a renewal sent before the pause", async (t) => {
+  it("a lock lost after a long pause is excused if only a renewal from before the pause has been acknowledged since", async (t) => {
     const scene = new Scene(t);
     scene.isResponding = false;
     await scene.run(600);

@@ -1,7 +1,7 @@
 /**
- * The bystander's lease and the lock on it. A renewal that is not acknowledged is sent to the next member after an
- * eighth of the TTL. Losing the lease is a violation, unless a full TTL has passed since the last acknowledged renewal and the
- * bystander itself sent a later renewal late.
+ * The bystander's lease and the lock on it. A renewal that is not acknowledged within an eighth of the TTL is sent again to the
+ * next member. Losing the lease is a violation, unless a full TTL has passed since the last acknowledged renewal and the bystander
+ * itself was late in sending a subsequent renewal.
  */
 import { status } from "@grpc/grpc-js";
 import type { BystanderView, Contact } from "./bystander-view.ts";
@@ -10,7 +10,7 @@ import type { Message, Stream } from "./etcd-client.ts";
 interface Held {
   readonly id: string;
   readonly key: Buffer;
-  /** Whether the key has been written. */
+  /** Whether the lock's key has been written. */
   isLocked: boolean;
   /** When the last acknowledged renewal, or the grant, was sent. The lease cannot expire within a TTL of this time. */
   confirmedMs: number;
@@ -22,7 +22,7 @@ interface Renewals {
   readonly sentMs: number[];
 }
 
-/** Holds a lock, and acquires it again after each loss. */
+/** The bystander's lease, and the lock that it holds on that lease. After each loss it acquires the lock again. */
 export class BystanderLease {
   slowestRenewalMs = 0;
   renewalCount = 0;
@@ -34,7 +34,10 @@ export class BystanderLease {
   #contact: Contact | undefined;
   /** Time at which the oldest unacknowledged renewal was sent, on the `BystanderView.nowMs` clock. */
   #pendingSinceMs: number | undefined;
-  /** Time at which the last renewal was sent. `#lateMs` is the last time that a renewal was late. Both use `performance.now()`. */
+  /**
+   * Time at which the last renewal was sent. `#lateMs` is the last time at which a renewal was late. Both are `performance.now()`
+   * values.
+   */
   #sentMs = 0;
   #lateMs = Number.NEGATIVE_INFINITY;
 
@@ -96,7 +99,7 @@ export class BystanderLease {
     const lease = await this.#view.call("Lease.LeaseGrant", { TTL: this.#ttlMs / 1_000 });
     if (lease === undefined) return undefined;
 
-    // The key that etcd's lock recipe writes.
+    // Use the same key name as etcd's lock recipe.
     const key = this.#view.key(`lock/${BigInt(lease.ID).toString(16)}`);
     return { id: lease.ID, key, isLocked: false, confirmedMs: this.#sentMs };
   }
@@ -118,7 +121,7 @@ export class BystanderLease {
     const stream = contact.client.stream("Lease.LeaseKeepAlive");
     const renewals: Renewals = { stream, sentMs: [] };
     this.#streams.set(contact, renewals);
-    // A member responds to the renewals of a stream in order.
+    // A member responds to the renewals of a stream in order, so each response belongs to the oldest entry of `sentMs`.
     stream.on("data", (response: Message) => this.#receive(contact, { ...response, sentMs: renewals.sentMs.shift() }));
     stream.on("error", (error) => this.#view.failed(`renewal at ${contact.endpoint}`, error));
     stream.on("status", () => this.#streams.delete(contact));
@@ -143,7 +146,7 @@ export class BystanderLease {
     this.#pendingSinceMs = undefined;
   }
 
-  /** Time since the next renewal became due. It is negative if the renewal is not due yet. */
+  /** Time since the next lease renewal became due. It is negative if the renewal is not due yet. */
   get #overdueMs(): number {
     return performance.now() - this.#sentMs - this.#ttlMs / (this.#pendingSinceMs === undefined ? 4 : 8);
   }

@@ -1,4 +1,4 @@
-/** The thread of a `Bystander`. It posts one message when it is ready, and the report after "stop". */
+/** The worker thread of a `Bystander`. It posts one message when it is ready, and posts its report when it receives "stop". */
 import { setTimeout as sleep } from "node:timers/promises";
 import { parentPort, workerData } from "node:worker_threads";
 import type { BystanderCommand, BystanderOptions, BystanderReport } from "./bystander.ts";
@@ -12,7 +12,7 @@ const probeEveryMs = 1_000;
 /** Timeout of a `/health` probe. It is longer than a member takes to detect that it is unhealthy. */
 const healthTimeoutMs = 10_000;
 const reachTimeoutMs = 2_000;
-/** The longest tolerated time without a successful write, or without a healthy member, whatever the faults. */
+/** Maximum time without a successful write, or without a healthy member. The limit applies even if faults are expected. */
 const outageMs = 15_000;
 
 const view = new BystanderView(workerData as BystanderOptions);

@@ -5,15 +5,15 @@
 import type { BystanderView, Contact } from "./bystander-view.ts";
 import type { Message, Stream } from "./etcd-client.ts";
 
-/** How long a reachable member may keep a watch open without delivering an acknowledged write. */
+/** Maximum time for which a watch on a reachable member may fail to deliver an acknowledged write. */
 const silenceMs = 10_000;
-/** Minimum time on a member before the watch returns to the one it prefers. */
+/** Minimum time that the watch stays on another member before it returns to its preferred member. */
 const stayMs = 2_000;
 
 /** Watches the bystander's counter key from a given revision, and fails over between members. */
 export class BystanderWatch {
   eventCount = 0;
-  /** The revision of the last event. */
+  /** The revision of the last event that the watch received. */
   revision: number;
   readonly #view: BystanderView;
   readonly #index: number;
@@ -32,7 +32,7 @@ export class BystanderWatch {
     this.revision = revision;
   }
 
-  /** Opens or moves the watch as needed. `written` is the revision of the last acknowledged write. */
+  /** Opens the watch, or moves it to another member, as needed. `written` is the revision of the last acknowledged write. */
   tick(written: number): void {
     const view = this.#view;
     const contact = this.#contact;

@@ -1,8 +1,9 @@
 /**
- * A well-behaved client that takes no part in what a suite does to a cluster, and must not suffer from it. It renews a short lease on
- * time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes their health.
+ * A well-behaved client that takes no part in what a suite does to a cluster, and must not be affected by it. It renews a short
+ * lease on time, holds a lock on that lease, writes a counter, watches the counter on every member, and probes the members'
+ * health.
  *
- * It runs in a thread of its own, so that the suite's load does not delay it. If the machine delays it anyway, a lease that may have
+ * It runs in its own thread, so that the suite's load does not delay it. If the machine delays it anyway, a lease that may have
  * expired for that reason is counted, but is not a violation.
  */
 import { once } from "node:events";
@@ -35,7 +36,7 @@ export interface BystanderReport {
   readonly outageCount: number;
   /** Time in which the bystander's thread did not run. */
   readonly pausedMs: number;
-  /** Longest time from a renewal to its acknowledgement by any member, without the time in which the bystander did not run. */
+  /** Longest time from a renewal to its acknowledgement by any member, excluding the time for which the bystander was paused. */
   readonly slowestRenewalMs: number;
   readonly renewalCount: number;
   readonly eventCount: number;
@@ -44,7 +45,10 @@ export interface BystanderReport {
 /** A message to the bystander's thread: the members' new endpoints, or the request for the report. */
 export type BystanderCommand = readonly string[] | "stop";
 
-/** The handle of a running bystander. It sends about 4 writes a second, and 2 health probes to each member. */
+/**
+ * A handle to a running bystander, a client in a worker thread that must stay unaffected by a test. The client sends about 4
+ * writes per second, and 2 health probes per second to each member.
+ */
 export class Bystander {
   readonly #worker: Worker;
   readonly #failed: Promise<never>;
@@ -55,14 +59,14 @@ export class Bystander {
     this.#failed.catch(() => {});
   }
 
-  /** Resolves once the bystander holds its lock and watches. The cluster must be serving. */
+  /** Starts a bystander, and resolves once it holds its lock and has opened its watches. The cluster must be serving. */
   static async start(options: BystanderOptions): Promise<Bystander> {
     const bystander = new Bystander(options);
     await bystander.#nextMessage();
     return bystander;
   }
 
-  /** Replaces the endpoints, after a member was added or before one is removed. */
+  /** Replaces the endpoints that the bystander uses. Call it after a member was added, or before one is removed. */
   follow(endpoints: readonly string[]): void {
     this.#worker.postMessage(endpoints satisfies BystanderCommand);
   }

@@ -1,4 +1,4 @@
-/** Writers for failover tests. Every put has a key of its own, so a version above 1 shows that it was applied twice. */
+/** Writers for failover tests. Every put uses a new key, so a key with a version above 1 shows that its put was applied twice. */
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EtcdClient, Message } from "./etcd-client.ts";
@@ -15,7 +15,7 @@ export interface WriteCounts {
   /** The error of each failed put. */
   readonly errors: readonly string[];
   readonly appliedTwice: number;
-  /** Number of acknowledged puts whose key does not exist. */
+  /** Number of acknowledged puts whose key is missing from the store. */
   readonly lost: number;
   readonly slowestMs: number;
 }

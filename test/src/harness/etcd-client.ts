@@ -25,13 +25,16 @@ const definitions = loadSync(join(protoFolder, "rpc.proto"), {
   includeDirs: [protoFolder],
 });
 
-/** One connection to one server. */
+/** A test client with one gRPC connection to one server. */
 export class EtcdClient {
   readonly #client: grpc.Client;
   /** The auth token that is sent with every call and new stream while it is set. */
   token: string | undefined;
 
-  /** Connects on the first call. With `tls`, the server's certificate must name `localhost`, because SNI allows no IP address. */
+  /**
+   * Creates a client that connects on its first call. With `tls`, the server's certificate must name `localhost`, because SNI
+   * allows no IP address.
+   */
   constructor(endpoint: string, tls?: TlsClientOptions) {
     this.#client = new grpc.Client(endpoint, credentialsOf(tls), {
       ...(tls && { "grpc.ssl_target_name_override": "localhost" }),

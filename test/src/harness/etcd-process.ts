@@ -1,16 +1,16 @@
-/** The launcher of every server process. It passes the given flags unchanged, whereas `ServerProcess` generates them. */
+/** Starts and controls an `etcd` process. It passes the given flags unchanged, whereas `ServerProcess` generates them. */
 import { bin, type Exit, Program } from "./program.ts";
 
-/** One line of the log. */
+/** One parsed JSON line of the server's log. */
 export type LogLine = Readonly<Record<string, unknown>>;
 
-/** How to start a server, besides its flags. */
+/** The options for starting a server, other than its flags. */
 export interface LaunchOptions {
   /** Program to run, found by path or on PATH. Default: this project's server, on the Node of this process. */
   readonly binary?: string;
   /** Environment variables. Only PATH and `ETCD_IO_THREADS`, which CI sets for some tests, are inherited. */
   readonly env?: Readonly<NodeJS.ProcessEnv>;
-  /** Command that runs the program, such as one that enters a network namespace and then becomes the program. */
+  /** Command prefix that runs the server, for example to enter a network namespace. It must `exec` the server. */
   readonly via?: readonly string[];
   readonly cwd?: string;
   /** Maximum number of characters of output to keep; the oldest are dropped. Default: no limit. */

@@ -5,7 +5,10 @@ const pollMs = 20;
 /** Maximum time that one attempt counts towards the timeout. Any excess is attributed to a stalled machine. */
 const attemptMsMax = 6_000;
 
-/** Resolves with the first result of `attempt` that is not undefined. Errors are retried, and the last is reported on timeout. */
+/**
+ * Calls `attempt` until it returns a value other than undefined, and resolves with that value. If it throws, it is retried, and
+ * the last error is reported on timeout.
+ */
 export async function eventually<T>(
   what: string,
   attempt: () => Promise<T | undefined>,

@@ -1,16 +1,16 @@
 /**
- * Free ports for servers that cannot bind port 0. They lie below the ephemeral ranges of Linux and macOS, so the kernel
- * assigns none of them before a server starts or while it restarts. To reserve a port against other test processes, a
- * process listens on the port `portCount` above it until it exits.
+ * Finds free ports for servers that cannot bind port 0. The ports are below the ephemeral ranges of Linux and macOS, so the kernel
+ * assigns none of them before a server starts or while it restarts. To reserve port N against other test processes, a process
+ * listens on port N + `portCount` until it exits.
  */
 import { once } from "node:events";
 import { createServer, type Server } from "node:net";
 
 const firstPort = 10_000;
 const portCount = 5_000;
-/** A port that is never handed out, because the Fetch standard blocks it, so that `fetch` and browsers cannot connect to it. */
+/** A port that `freePorts` never returns. The Fetch standard blocks it, so `fetch` and browsers cannot connect to it. */
 const blockedPort = 10_080;
-/** The distance between the ports at which processes start their search. */
+/** Distance between the first ports that processes with consecutive PIDs try, so that their searches rarely collide. */
 const portsOfProcess = 50;
 let next = (process.pid * portsOfProcess) % portCount;
 
@@ -37,7 +37,7 @@ async function take(port: number): Promise<boolean> {
   return listener !== undefined;
 }
 
-/** Listens on a port without keeping the process alive; undefined if the port is in use. */
+/** Listens on a port without keeping the process alive. Returns undefined if the port is in use. */
 async function listen(port: number): Promise<Server | undefined> {
   const server = createServer().listen(port, "127.0.0.1").unref();
   try {

@@ -4,7 +4,10 @@ import { type ServerOptions, ServerProcess } from "./server-process.ts";
 
 const binary = fileURLToPath(new URL("../../../bin/etcd", import.meta.url));
 
-/** The journal and name of a server, and any other options. Pass `dataDir` and `ports` to restart one. */
+/**
+ * The options of a journal server: the journal URL, the member name, and any server options. Pass `dataDir` and `ports` to restart
+ * a server.
+ */
 export interface JournalServerOptions extends Partial<ServerOptions> {
   readonly url: string;
   readonly name?: string;

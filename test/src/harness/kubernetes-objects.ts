@@ -110,7 +110,7 @@ function createDeployment(number: number): Deployment {
   const app = `${random.pick(words)}-${random.pick(words)}-${number}`;
   const hash = hex(random, 10);
   const replicaSet = `${app}-${hash}`;
-  // Most pods have one container and few variables; some have sidecars and many.
+  // Most pods have one container and few environment variables; some have sidecars and many variables.
   const containers = Array.from({ length: 1 + Math.floor(3 * random.fraction() ** 3) }, (_, i) =>
     createContainer(random, i === 0 ? app : `${random.pick(words)}-sidecar-${i}`),
   );

@@ -27,7 +27,10 @@ export class Link {
     });
   }
 
-  /** Opens a link. `targetPort` is called for each connection. With `via`, it listens on the loopback of the network namespace that this command enters. */
+  /**
+   * Opens a link. `targetPort` is called for each connection. If `via` is set, the link listens on loopback in the network
+   * namespace that the command `via` enters.
+   */
   static async open(targetPort: () => number, via: readonly string[] = []): Promise<Link> {
     const link = new Link(targetPort);
     await once(
@@ -74,7 +77,10 @@ export class Link {
   }
 }
 
-/** Returns a listener opened by a child process that this command runs. The socket stays in that child's network namespace. */
+/**
+ * Returns a listening socket that a child process has opened. The child runs under the given command prefix, so the socket stays
+ * in that command's network namespace.
+ */
 async function listenVia([program = "", ...args]: readonly string[]): Promise<Server> {
   const script = 'const s = net.createServer().listen(0, "127.0.0.1", () => process.send("", s, () => s.close()))';
   const child = spawn(program, [...args, process.execPath, "-e", script], {

@@ -30,7 +30,7 @@ export class NameServer {
     );
   }
 
-  /** Starts a server for these names on a free port. */
+  /** Starts a DNS server on a free port. `services` maps each name to its SRV targets. */
   static async open(services: Readonly<Record<string, readonly Service[]>>): Promise<NameServer> {
     const server = new NameServer(new Map(Object.entries(services)));
     await new Promise<void>((resolve) => server.#socket.bind(0, "127.0.0.1", resolve));

@@ -1,4 +1,4 @@
-/** Only the errors of an unavailable member count as outages. */
+/** Tests that only the errors of an unavailable member count as outages. */
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { status } from "@grpc/grpc-js";

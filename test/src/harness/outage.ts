@@ -1,4 +1,4 @@
-/** Distinguishes the errors of a member that is down, stopping or without a leader from all others. */
+/** Recognizes outage errors: those of a member that is down, is stopping or has no leader. */
 import { status } from "@grpc/grpc-js";
 import type { Message } from "./etcd-client.ts";
 
@@ -15,7 +15,7 @@ const outageTexts = new Map<unknown, RegExp>([
   [status.INTERNAL, /^Received RST_STREAM with code (0\b|2 triggered by internal client error: .*(ECONNRESET|EPIPE))/],
 ]);
 
-/** Returns whether an error of grpc-js shows that the member could not serve at the time. */
+/** Returns whether a grpc-js error indicates that the member was temporarily unable to serve. */
 export function isOutage({ code, details }: Message): boolean {
   return outageCodes.includes(code) || outageTexts.get(code)?.test(details) === true;
 }

@@ -13,7 +13,10 @@ import { bin } from "./program.ts";
 import { clientOptionsFor, ServerProcess, type ServerTls, urlsOf } from "./server-process.ts";
 import type { TlsFiles } from "./tls-files.ts";
 
-/** Number of entries that `outrun` appends: more than the 5,000 that etcd retains behind a snapshot, plus those until the next one. */
+/**
+ * Number of entries that `outrun` appends. It exceeds the 5,000 entries that etcd retains behind a snapshot, plus the entries
+ * until the next snapshot.
+ */
 const manyEntries = 7_000;
 const entriesAtATime = 200;
 /** Maximum number of URLs in `--join`. It lists only the first members, like a configuration that is not updated as the cluster grows. */
@@ -39,11 +42,11 @@ export interface Place {
 
 /** The settings that all members of a cluster share. */
 export interface ClusterOptions extends ServerTls {
-  /** Program of the members; default: this project's server. */
+  /** Path of the program that the members run; default: this project's server. */
   readonly binary?: string;
   /** More flags for every member. */
   readonly flags?: readonly string[];
-  /** Returns more flags for every start of one member. */
+  /** Returns additional flags for the member with this name, which are passed at every start. */
   readonly flagsOf?: (name: string) => readonly string[];
   /** Value of `--bootstrap-expect`. If it is set, the members find each other with `--join` instead of `--initial-cluster`. */
   readonly bootstrapExpect?: number;
@@ -78,7 +81,10 @@ export interface MoreFlags {
   readonly binary?: string;
 }
 
-/** Plans, starts and observes members. It never calls the membership API. */
+/**
+ * A cluster of real server processes. It allocates addresses for members, and starts and observes them, but never calls the
+ * membership API.
+ */
 export class ProcessCluster {
   /** The current members, running or not. */
   readonly members: ClusterMember[] = [];
@@ -206,10 +212,10 @@ export class ProcessCluster {
     for (const member of this.#planned) member.peerUrl = urlsOf(member.place, this.#options).peerUrl;
   }
 
-  /** Waits until a member reports that it is the leader. Of several, returns the one with the highest term. */
+  /** Waits until a member reports that it is the leader, and returns it. If several do, returns the one with the highest term. */
   async leader(): Promise<ClusterMember> {
     return eventually("one member leads", async () => {
-      // A member that is starting or paused must not hide the leader.
+      // Tolerate failed status calls, so that a member that is starting or paused does not prevent finding the leader.
       const claims = await Promise.allSettled(this.#running().map((member) => claimOf(member)));
       const leaders = claims.flatMap((claim) => (claim.status === "fulfilled" ? (claim.value ?? []) : []));
       if (leaders.length === 0) for (const claim of claims) if (claim.status === "rejected") throw claim.reason;
@@ -241,7 +247,7 @@ export class ProcessCluster {
     });
   }
 
-  /** Appends so many entries, without changing a key, that a member which missed them needs a snapshot. */
+  /** Appends enough log entries that a member that missed them needs a snapshot. The entries change no key. */
   async outrun(leader: ClusterMember): Promise<void> {
     const nothing = { key: Buffer.from("none") };
     for (let count = 0; count < manyEntries; count += entriesAtATime)
@@ -250,7 +256,10 @@ export class ProcessCluster {
       );
   }
 
-  /** Waits until every running member has the same revision and hash. Go members hash differently: see `agreeOnKeys`. */
+  /**
+   * Waits until every running member has the same revision and hash. Go etcd computes other hashes, so use `agreeOnKeys` with Go
+   * members.
+   */
   async agree(): Promise<void> {
     await eventually("all members hold the same", async () => {
       const running = this.#running();
@@ -308,7 +317,7 @@ async function claimOf(member: ClusterMember): Promise<{ member: ClusterMember; 
   return { member, term: Number(header.raftTerm) };
 }
 
-/** Returns a place with free ports on 127.0.0.1. */
+/** Returns an address for a member: 127.0.0.1, with a free client port and a free peer port. */
 export async function loopbackPlace(): Promise<Place> {
   const [client = 0, peer = 0] = await freePorts(2);
   return { host: "127.0.0.1", ports: [client, peer] };

@@ -6,7 +6,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 
 /** A sample of a process's resource usage. */
 export interface ProcessFigures {
-  /** User and system time of all threads, dead ones included, in microseconds. */
+  /** User and system CPU time of all threads, including those that have exited, in microseconds. */
   readonly cpuUs: number;
   readonly rssBytes: number;
   /** The private part of the RSS, without mapped files such as the store. */

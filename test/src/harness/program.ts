@@ -1,4 +1,7 @@
-/** Child processes of tests and benchmarks. Their output is collected, and those that still run are killed when this process exits. */
+/**
+ * Runs the child processes of tests and benchmarks. Their output is collected, and those that still run are killed when this
+ * process exits.
+ */
 import { AsyncLocalStorage } from "node:async_hooks";
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from "node:child_process";
 import { join } from "node:path";
@@ -15,7 +18,7 @@ export function isInstalled(program: string, argument = "--version"): boolean {
   return spawnSync(program, [argument], { stdio: "ignore" }).status === 0;
 }
 
-/** The options of `spawn`, and what happens to input and output. `killSignal` is also the default of `kill`. */
+/** The options of `spawn`, plus options for the program's input and output. `killSignal` is also the default signal of `Program.kill`. */
 export interface ProgramOptions extends Omit<SpawnOptions, "stdio"> {
   /** Data to write to standard input, which is then closed unless `keepsInputOpen` is set. Default: no input. */
   readonly input?: string | Uint8Array;
@@ -42,7 +45,10 @@ export function endAll(): void {
 
 const observers = new AsyncLocalStorage<(program: Program) => void>();
 
-/** Returns the result of `work`, and passes each program that it starts, now or later, to `observer`. The innermost observer wins. */
+/**
+ * Runs `work` and returns its result. Each program that `work` starts, now or later, is passed to `observer`. If calls are nested,
+ * only the innermost observer is notified.
+ */
 export function observePrograms<T>(observer: (program: Program) => void, work: () => T): T {
   return observers.run(observer, work);
 }
@@ -91,7 +97,7 @@ export class Program {
     return this.child.pid ?? 0;
   }
 
-  /** Whether `exited` is still pending. */
+  /** Whether the program is still running, that is, `exited` has not resolved yet. */
   get alive(): boolean {
     return running.has(this);
   }

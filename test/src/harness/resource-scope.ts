@@ -23,7 +23,7 @@ export class ResourceScope {
     chmodSync(this.#dir, 0o755);
   }
 
-  /** Returns the result of `work`, and tracks the programs that it starts. Rejects after `timeoutMs`, but cannot stop `work`. */
+  /** Runs `work`, tracks the programs that it starts, and returns its result. Rejects after `timeoutMs`, but cannot stop `work`. */
   async run<T>(work: (resources: Resources) => T, timeoutMs = timerMsMax): Promise<Awaited<T>> {
     const resources: Resources = { dir: this.#dir, defer: (cleanUp) => void this.#cleanups.push(cleanUp) };
     const adopt = (program: Program) => this.#adopt(program);

@@ -24,7 +24,7 @@ export interface ServerTls {
   readonly peerTls?: TlsFiles;
 }
 
-/** How to start a server. */
+/** The options for starting a server process. */
 export interface ServerOptions extends ServerTls {
   /** Program to run, found by path or on PATH. */
   readonly binary: string;
@@ -34,7 +34,7 @@ export interface ServerOptions extends ServerTls {
   readonly dataDir?: string;
   /** Address to listen on; default: 127.0.0.1. */
   readonly host?: string;
-  /** Command that runs the program, such as one that enters a network namespace and then becomes the program. */
+  /** Command prefix that runs the server, for example to enter a network namespace. It must `exec` the server. */
   readonly via?: readonly string[];
   /** Environment variables in addition to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
@@ -57,7 +57,7 @@ interface Address {
 /** The options of a server after its address and data directory are chosen. */
 type PlacedOptions = ServerOptions & Address & { readonly dataDir: string };
 
-/** A server that was started; see `ServerProcess.start`. */
+/** A server process with generated flags, ports and data directory. Create one with `ServerProcess.start`. */
 export class ServerProcess extends EtcdProcess {
   /** Host and port for clients. */
   readonly endpoint: string;

@@ -11,7 +11,7 @@ import { usedBytesBelow } from "./used-bytes.ts";
 const dir = process.env["SHORTAGE_DIR"] ?? "";
 const limitFile = process.env["SHORTAGE_LIMIT"] ?? "";
 
-/** Returns the free bytes; infinite without a limit. */
+/** Returns the free disk space in bytes, or Infinity if no limit is set. */
 function freeBytes(): number {
   if (!fs.existsSync(limitFile)) return Number.POSITIVE_INFINITY;
   return Number(fs.readFileSync(limitFile, "utf8")) - usedBytesBelow(dir);

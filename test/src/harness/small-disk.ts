@@ -10,7 +10,7 @@ import { usedBytesBelow } from "./used-bytes.ts";
 /** A location for a data directory, and the settings that a server needs to use it. */
 export interface SmallDisk {
   readonly dir: string;
-  /** How the disk is implemented, for reports. */
+  /** The implementation of the disk, which is shown in test reports. */
   readonly kind: "tmpfs" | "simulated";
   /** Environment variables that a server needs in order to see this disk's limit. */
   readonly env: Readonly<Record<string, string>>;

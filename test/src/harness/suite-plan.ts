@@ -8,11 +8,11 @@ export interface Selected {
   readonly parts: readonly string[];
 }
 
-/** The work that a command line asks for. */
+/** The checks that a command line selects, and how to run them. */
 export interface SuitePlan {
   readonly selected: readonly Selected[];
   readonly concurrency: number;
-  /** Whether the checks are only to be listed. */
+  /** Whether to list the checks instead of running them (`--list`). */
   readonly isListing: boolean;
 }
 
@@ -83,7 +83,10 @@ function selectDefault(checks: readonly Check[], isSample: boolean): Selected[] 
     .map((check) => ({ check, parts: [] }));
 }
 
-/** Returns the checks that `--only` selects. Each item selects the check of that name, or else every check and part that contains it. */
+/**
+ * Returns the checks that `--only` selects. Each comma-separated item selects the check with exactly that name. If there is none,
+ * it selects every check and part whose name contains the item.
+ */
 function selectNamed(checks: readonly Check[], only: string): Selected[] {
   const wholeChecks = new Set<Check>();
   const partNames = new Set<string>();

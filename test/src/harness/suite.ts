@@ -9,7 +9,7 @@
  */
 import type { Tool } from "./tools.ts";
 
-/** A suite's own options with their defaults. The default's type makes an option a flag, a whole number or a text. */
+/** A suite's own options with their defaults. The type of the default determines whether an option is a flag, an integer or a string. */
 export type OptionDefaults = Readonly<Record<string, boolean | number | string>>;
 
 /** The values of a suite's options, after the command line is applied. */
@@ -27,11 +27,14 @@ export interface Suite<Defaults extends OptionDefaults = OptionDefaults> {
   readonly options?: Defaults;
   /** Whether arguments that are not options are accepted. Default: they are an error. */
   readonly allowPositionals?: boolean;
-  /** The arguments that are not options, as `--help` shows them. */
+  /** The syntax of the suite's positional arguments, as `--help` shows it. */
   readonly usage?: string;
   /** How many checks run at the same time, unless `--jobs` says otherwise. Default: 1. */
   readonly concurrency?: number;
-  /** Returns all checks, in the order in which they start. It must start nothing: use `fixture`. Throws on a wrong command line. */
+  /**
+   * Returns all checks, in the order in which they start. This method must not start anything itself; use `fixture` for that.
+   * Throws if the command line is invalid.
+   */
   checks(context: SuiteContext<Defaults>): readonly Check[] | Promise<readonly Check[]>;
 }
 
@@ -40,7 +43,10 @@ export interface SuiteContext<Defaults extends OptionDefaults = OptionDefaults> 
   readonly options: OptionValues<Defaults>;
   readonly positionals: readonly string[];
   readonly isSample: boolean;
-  /** Returns a getter that calls `open` on first use. The programs and resources of `open` are released only after the last check. */
+  /**
+   * Defines a fixture that checks share: returns a getter that calls `open` on first use. The programs and resources that `open`
+   * acquires are released only after the last check.
+   */
   readonly fixture: <T>(open: (resources: Resources) => Promise<T>) => () => Promise<T>;
 }
 
@@ -50,11 +56,11 @@ export interface Check {
   readonly name: string;
   /** The tools that the check requires. If one is missing, the check fails without running. */
   readonly needs?: readonly Tool[];
-  /** Whether `--sample` runs it. Default: true. */
+  /** Whether this check runs with `--sample`. Default: true. */
   readonly isInSample?: boolean;
-  /** Whether it runs only if `--only` selects it. Default: false. */
+  /** Whether this check runs only when `--only` selects it. Default: false. */
   readonly isOnDemand?: boolean;
-  /** Whether no other check may run at the same time. Such checks run first. Default: false. */
+  /** Whether this check must run alone. Exclusive checks run before the others. Default: false. */
   readonly isExclusive?: boolean;
   /** Name of a group of checks that must run sequentially, for example because they change the same fixture. */
   readonly lane?: string;
@@ -68,7 +74,7 @@ export interface Check {
 
 /** The temporary folder and the cleanup of a check or fixture. */
 export interface Resources {
-  /** An empty folder, which is removed afterwards. */
+  /** An empty temporary folder, which is removed when the check or fixture ends. */
   readonly dir: string;
   /** Registers a cleanup, which also runs after a failure or timeout. The last one registered runs first. */
   readonly defer: (cleanUp: () => unknown) => void;
@@ -76,8 +82,8 @@ export interface Resources {
 
 /** The runner's services for one check. Every `Program` that the check started is killed when it ends. */
 export interface CheckContext extends Resources {
-  /** The parts that `--only` selected. Empty if the check runs whole. */
+  /** The parts of the check that `--only` selected. Empty if the whole check is to run. */
   readonly parts: readonly string[];
-  /** Prints a line of progress, with the check's name if others run at the same time. */
+  /** Prints a line of progress. The line includes the check's name if other checks run at the same time. */
   readonly print: (line: string) => void;
 }

@@ -1,4 +1,4 @@
-/** The files of a TLS identity, as server flags and as client options. */
+/** Converts the files of a TLS identity to server flags and to client options. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 

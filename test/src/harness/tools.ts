@@ -9,7 +9,7 @@ export type Tool = string | { readonly name: string; readonly isInstalled: () =>
 /** The program that `KUBE_APISERVER` names, or `kube-apiserver` on the PATH. */
 export const kubeApiServer: string = process.env["KUBE_APISERVER"] ?? "kube-apiserver";
 
-/** The /proc file system as a required tool. Without it, `processFigures` returns zeros, so every resource check would pass. */
+/** Declares that a check needs the /proc file system. Without it, `processFigures` returns zeros, so every resource check would pass. */
 export const procFileSystem: Tool = { name: "the /proc file system", isInstalled: () => figuresAvailable };
 
 /** Returns the names of the tools that are not installed. */

@@ -1,4 +1,4 @@
-/** The package managers that users install with, and how a command is run outside the checkout. */
+/** Defines the package managers that users install with, and runs commands outside the checkout. */
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir, writeFile } from "node:fs/promises";
@@ -15,7 +15,7 @@ export interface Project {
   readonly env: NodeJS.ProcessEnv;
 }
 
-/** The npm package and the script of each manager other than npm. */
+/** For each package manager other than npm, the npm package that provides it, and the path of its script. */
 const managers = {
   pnpm: { release: "pnpm@10", script: "pnpm/bin/pnpm.cjs" },
   "yarn 1": { release: "yarn@1", script: "yarn/bin/yarn.js" },
@@ -35,7 +35,7 @@ export async function run({ folder, env }: Project, [program, ...args]: readonly
   }
 }
 
-/** Creates an empty project. Its environment has none of the variables with which `npm run` describes the checkout. */
+/** Creates an empty project. Its environment omits the `npm_*` variables that `npm run` sets for this checkout. */
 export async function createProject(folder: string): Promise<Project> {
   await mkdir(folder);
   await writeFile(join(folder, "package.json"), JSON.stringify({ name: "user", private: true, type: "module" }));
@@ -80,7 +80,7 @@ async function approveGit(
     await writeFile(join(project.folder, "pnpm-workspace.yaml"), settings);
   }
   if (manager !== "yarn 4") return url;
-  // Yarn 4 cannot parse a git+file URL.
+  // Serve the repository over the git protocol, because Yarn 4 cannot parse a git+file URL.
   const served = await serveRepository(url.replace("git+file://", ""));
   await writeFile(join(project.folder, ".yarnrc.yml"), `approvedGitRepositories:\n  - "${served}"\n`);
   return served;

@@ -1,11 +1,11 @@
-/** The programs that users write against an installed package: type-checked, bundled, and run by test frameworks. */
+/** Checks that user programs work with an installed package when they are type-checked, bundled, or run by test frameworks. */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Project, run } from "./managers.ts";
 
-/** An installed package, the checkout whose compiler and bundler are used on it, and a server to talk to. */
+/** The subject of the tests: an installed package, the checkout that provides the compiler and the bundler, and a server's endpoint. */
 export interface Subject extends Project {
   readonly name: string;
   readonly root: string;

@@ -1,9 +1,9 @@
 /**
- * The packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from git.
- * Each installation then runs the server, the command line, and programs that are type-checked and bundled.
+ * Tests the packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from
+ * git. Each installation then runs the server, the command line, and programs that are type-checked and bundled.
  *
- * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of Node.
- * Commit your changes first, because some cases install from git.
+ * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of
+ * Node. Commit your changes first, because some cases install from git.
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";

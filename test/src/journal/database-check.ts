@@ -127,7 +127,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     const journal = connect(t, postgres.url(database));
     await journal.create(initial);
     await journal.open();
-    // Incompressible data, for the table's own pages and for its TOAST table.
+    // Use incompressible data: `small` is stored in the table's own pages, and `large` in its TOAST table.
     const [small, large] = [3_000, 40_000].map((outputLength) => createHash("shake256", { outputLength }).digest());
     const sizes: number[] = [];
     for (let index = 1; index <= 800; index++) {
@@ -141,7 +141,7 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
       const sql = "SELECT sum(pg_total_relation_size(relid)) AS bytes FROM pg_stat_user_tables";
       sizes.push(Number((await postgres.query(sql, database))[0]!["bytes"]));
     }
-    // Allow for a vacuum that skips a table because of autovacuum. Without any vacuum, the size would quadruple.
+    // Leave a margin, because a VACUUM skips a table that autovacuum is processing. Without any vacuum, the size would quadruple.
     assert.ok(sizes.at(-1)! < 2 * sizes[4]!, `sizes: ${sizes}`);
   },
 

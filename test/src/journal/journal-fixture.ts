@@ -18,7 +18,7 @@ export const eagerCheckpoints = [
   "--journal-checkpoint-interval=0s",
 ];
 
-/** Checks by name. They share one fixture, and so run one after another. */
+/** A map from check name to check. The checks share one fixture, and so run one after another. */
 export type ChecksOn<Fixture> = Readonly<Record<string, (t: Resources, fixture: Fixture) => Promise<void>>>;
 
 /** A running server and a client of it. */

@@ -14,7 +14,7 @@ const membershipScenarios: Record<Kind, readonly string[]> = {
     "cluster-unknown-member",
     "cluster-update",
   ],
-  // The scenario `boot-index` is listed because the initial v2 index counts the membership records.
+  // `boot-index` is in this list because the initial v2 index depends on the membership records.
   http: ["boot-index", "members", "members-add", "members-remove-self", "peer-endpoints"],
 };
 
@@ -47,7 +47,10 @@ const sampledScenarios: Record<Kind, readonly string[]> = {
   ],
 };
 
-/** Returns functions that list the checks of each kind. All share one PostgreSQL, in which each server gets an empty database. */
+/**
+ * Returns, for gRPC and for HTTP, a function that lists the checks that replay recordings. All checks share one PostgreSQL, in
+ * which each server gets an empty database.
+ */
 export function recordingChecks({
   isAll,
   isSample,
@@ -75,7 +78,10 @@ export function recordingChecks({
   };
 }
 
-/** Returns whether a step is one of the membership requests in the auth scenarios, whose responses differ on a journal server. */
+/**
+ * Returns whether a step is one of the membership requests in the auth scenarios. A journal server responds differently to these
+ * requests.
+ */
 function isAboutMembership({ scenario, step, request, differences }: StepResult): boolean {
   if (scenario === "auth-enabled") return /"(GET|DELETE) \/v2\/members/.test(request);
 

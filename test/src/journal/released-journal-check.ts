@@ -1,6 +1,7 @@
 /**
- * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. It has two sets of keys and users: those named `checkpoint`
- * are only in the checkpoint, and those named `batches` only in the batches after it. The last batch is a login of root.
+ * Opens a journal that release 0.3.0 wrote, from a `pg_dump --inserts`. The journal has two sets of keys and users: those named
+ * `checkpoint` are only in the checkpoint, and those named `batches` are only in the batches after it. The last batch is a login
+ * of root.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -8,7 +9,7 @@ import { type Message, PostgresProcess, type Resources } from "../harness/index.
 import { serve } from "./journal-fixture.ts";
 
 const dump = readFileSync(new URL("../../src/journal/testdata/journal-0.3.0.sql", import.meta.url), "utf8");
-/** The values that 0.3.0 reported when it had written the journal. */
+/** The values that release 0.3.0 reported after it had written this journal. */
 const recorded = { clusterId: "12950435915553597340", revision: "11", hash: 3_586_960_203, compactRevision: "3" };
 const recordedToken = "OcjmXsGVuxfzMGaL.44";
 

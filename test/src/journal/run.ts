@@ -14,7 +14,7 @@ import { openTestDatabase } from "./test-database.ts";
 const sampledFaults = ["wipe the leader", "promote the standby"];
 const roundTimeoutMs = 20 * 60_000;
 
-/** Runs the command line and returns the exit code. */
+/** Runs the journal suite, and returns the exit code. */
 export const main = defineSuite({
   name: "journal",
   options: { all: false, seed: Date.now() % 1_000_000, times: 1 },

@@ -18,7 +18,7 @@ export const password = "p@ss/w:rd\\%";
 /** A PostgreSQL with the user `app`, the database `plain`, and the database `strict`, which defaults to SERIALIZABLE. */
 export interface TestDatabase {
   readonly postgres: PostgresProcess;
-  /** The host and port of PostgreSQL itself. */
+  /** The host and port for connecting to PostgreSQL directly, without PgBouncer. */
   readonly address: string;
   /** Returns the path of a certificate or key, such as `ca.pem`. */
   readonly file: (name: string) => string;

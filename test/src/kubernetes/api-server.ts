@@ -14,7 +14,7 @@ export interface ApiRequest {
   readonly body?: unknown;
 }
 
-/** Runs the program that `KUBE_APISERVER` names, or `kube-apiserver` from PATH. */
+/** A kube-apiserver process. It runs the program that `KUBE_APISERVER` names, or else `kube-apiserver` from PATH. */
 export class ApiServer {
   readonly #dir: string;
   readonly #token = randomUUID();
@@ -22,7 +22,7 @@ export class ApiServer {
   #process: Program | undefined;
   #port = 0;
 
-  /** `dir` must contain the certificates named `ca` and `kube-apiserver`. */
+  /** Creates the server object without starting it. `dir` must contain the certificates named `ca` and `kube-apiserver`. */
   constructor(dir: string) {
     this.#dir = dir;
     this.#agent = new Agent({ ca: readFileSync(join(dir, "ca.pem")), keepAlive: true });

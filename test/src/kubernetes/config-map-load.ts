@@ -10,10 +10,16 @@ const pauseMs = 20;
 const objectsMax = 20_000;
 const deleted = "deleted";
 
-/** Writes until it is stopped. An object is abandoned at its first failed request, whose outcome is unknown. */
+/**
+ * Writes ConfigMaps until it is stopped. After a request for a ConfigMap fails, that ConfigMap is abandoned, because its state is
+ * unknown.
+ */
 export class ConfigMapLoad {
   readonly #server: ApiServer;
-  /** The states that each object may be in: the last acknowledged one, and that of a request that failed after it. */
+  /**
+   * Map from a ConfigMap's name to the states that it may be in: the last acknowledged state, and the state that a later, failed
+   * request tried to write.
+   */
   readonly #allowed = new Map<string, string[]>();
   readonly #writers: Promise<void>[];
   #isStopped = false;

@@ -18,7 +18,7 @@ export async function prepareMutualTls(dir: string, user: string): Promise<Clust
   return { clientTls: tls, peerTls: tls, flags, startTimeoutMs: 120_000 };
 }
 
-/** Returns an `etcdctl` that presents the certificate of root in `dir`. */
+/** Returns a function that runs `etcdctl` with the root user's certificate from `dir`. */
 export function etcdctlAsRoot(dir: string): Etcdctl {
   const { ca, cert, key } = tlsFilesIn(dir, "root");
 

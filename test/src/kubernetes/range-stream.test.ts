@@ -11,7 +11,7 @@ import { bin, ServerProcess } from "../harness/index.ts";
 const pods = { key: Buffer.from("/registry/pods/"), rangeEnd: Buffer.from("/registry/pods0") };
 const keys = Array.from({ length: 200 }, (_, index) => `/registry/pods/default/pod-${1000 + index}`);
 
-test("RangeStream omits concurrent writes, which a watch from the next revision sees, and it rejects a compacted revision", async (t) => {
+test("RangeStream omits concurrent writes, a watch from the next revision sees them, and RangeStream rejects a compacted revision", async (t) => {
   const server = await ServerProcess.start({ binary: bin("etcd") });
   const client = new EtcdClient({ endpoints: server.endpoint });
   t.after(() => client.close());

@@ -126,7 +126,7 @@ async function compareMembers(
     assert.deepEqual(keys, names.map((name) => prefix + name).sort(), `${member.name} holds other ConfigMaps`);
     assert.equal(await etcdctl(member, ["alarm", "list"]), "");
   }
-  // kube-apiserver goes on writing and compacting, so the hashes are taken at one revision, and again if a compaction came between.
+  // kube-apiserver keeps writing and compacting, so take all hashes at one revision, and retry if a compaction happens between them.
   return eventually("all members have the same hash", async () => {
     const { header } = JSON.parse(await etcdctl(cluster.members[0]!, ["get", "none", "-w", "json"]));
     const args = ["endpoint", "hashkv", "--rev", String(header.revision), "-w", "json"];

@@ -106,7 +106,7 @@ class MessageScanner {
   }
 }
 
-/** Reads all keys of a server; a pause of 0 reads at full speed. */
+/** Reads all keys of a server, and pauses for `pauseMs` after each megabyte. With 0, it reads at full speed. */
 export async function readEverything(
   endpoint: string,
   { method, pauseMs }: { method: string; pauseMs: number },

@@ -20,7 +20,7 @@ import type { ReadFigures } from "./counting-reader.ts";
 import { bytes, call, open, type StallFigures, StallMeter } from "./stall-meter.ts";
 
 const mebibyte = 1024 * 1024;
-/** The longest stall that large ranges may cause, on an otherwise idle machine. */
+/** Maximum time for which a large range may stall other requests, on an otherwise idle machine. */
 const stallMsMax = 20;
 const loaders = 16;
 const readerFile = fileURLToPath(new URL("./counting-reader.js", import.meta.url));

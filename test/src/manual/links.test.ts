@@ -19,7 +19,7 @@ function anchorsOf(path: string): string[] {
   );
 }
 
-/** Returns what a file refers to, as paths from the repository's root with optional anchors. */
+/** Returns the link targets in a file, as paths from the repository's root with optional anchors. */
 function targetsOf(path: string): string[] {
   const text = readText(path) ?? "";
   if (!path.endsWith(".md")) return text.match(/(?<![\w/])docs\/[\w/-]+\.md(#[\w-]+)?/g) ?? [];

@@ -1,6 +1,6 @@
 /**
- * Finds the metrics that a source file declares through the `Metrics` port. The sources are read rather than a server scraped,
- * because no one server has every feature, and many series appear only after their first event.
+ * Finds the metrics that a source file declares through the `Metrics` port. It reads the sources instead of scraping a server,
+ * because no single server has every feature, and many series appear only after their first event.
  */
 import ts from "typescript";
 
@@ -12,7 +12,7 @@ export interface MetricDeclaration {
   readonly labels: readonly string[];
 }
 
-/** The expression that each parameter or loop variable stands for, on one path to a declaration. */
+/** Map from a parameter or loop variable to the expression that it stands for, on one code path to a metric declaration. */
 type Bindings = ReadonlyMap<ts.Node, ts.Expression>;
 
 /** Thrown when a value depends on a parameter or loop variable that has no binding yet. */
@@ -57,7 +57,7 @@ class MetricsFile {
     visit(source);
   }
 
-  /** Returns one declaration for each value that the options of a declaring call can have. */
+  /** Returns one metric declaration for each value that `options`, the argument of a call such as `counter()`, can have. */
   expand(options: ts.Expression, { type, bound }: { type: string; bound: Bindings }): MetricDeclaration[] {
     try {
       const fields = this.#fields(options, bound);

@@ -1,4 +1,4 @@
-/** The reference of all metrics, docs/metrics.md, is generated from their declarations in the sources. */
+/** Tests that docs/metrics.md, the reference of all metrics, matches the declarations in the sources from which it is generated. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -36,7 +36,10 @@ function save(name: string, content: string): string {
 /** The certificate that `front` presents on its next connection, and whether the client accepted it by sending data. */
 let trial: { next: CertificateCase | undefined; hasData: boolean } = { next: undefined, hasData: false };
 
-/** Terminates TLS for the member. A client that retries gets the ordinary certificate, so none waits for a timeout. */
+/**
+ * A TLS terminator in front of the member. It presents the certificate under test on the first connection only. A client that
+ * retries gets the ordinary certificate, so no client has to wait for a timeout.
+ */
 const front = createServer((raw) => {
   const own = trial.next === undefined ? undefined : trial;
   const { cert, key } = trial.next ?? ordinary;

@@ -1,4 +1,7 @@
-/** Good and bad certificates, with the roles in which Go accepts them. Each row has CAs of its own, so one CA file serves all rows. */
+/**
+ * A table of valid and invalid certificates, with the roles (client or server) in which Go accepts them. Each row has its own CAs,
+ * so one CA file serves all rows.
+ */
 import { execFileSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -12,9 +15,9 @@ interface Certificate {
   readonly days?: number;
   readonly digest?: string;
   readonly rsaBits?: number;
-  /** Whether it is in the CA file. Default: true only for the root. */
+  /** Whether this certificate is in the trusted CA file. Default: true only for the root. */
   readonly isTrusted?: boolean;
-  /** Whether it is sent in the handshake. Default: true for all but the root. */
+  /** Whether this certificate is sent in the TLS handshake. Default: true for all but the root. */
   readonly isSent?: boolean;
 }
 
@@ -24,7 +27,7 @@ interface Row {
   readonly chain: readonly Certificate[];
 }
 
-/** A row of the table, with its certificates and key in PEM. */
+/** One test case of the certificate table, with its certificates and key in PEM format. */
 export interface CertificateCase extends Pick<Row, "validAs"> {
   readonly title: string;
   readonly trusted: string;
@@ -65,8 +68,8 @@ const rows: Readonly<Record<string, Row>> = {
 };
 
 /**
- * Creates the certificates, with `dir` as scratch space. Each row appears twice. The second time, the CA file first lists another CA with
- * the name of its root, which leaves the decision to the fallback verification.
+ * Creates the test certificates, with `dir` as scratch space. Each row yields two cases. In the second, the CA file begins with
+ * another CA that has the same name as the chain's root, so that the fallback verification decides.
  */
 export function makeCertificateTable(dir: string): CertificateCase[] {
   return Object.entries(rows).flatMap(([title, { validAs, chain }], index) => {

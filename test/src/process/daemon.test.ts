@@ -23,7 +23,7 @@ function launchersOf(t: TestContext, program: string): string {
 
 const printInspector = 'setImmediate(() => console.log(require("node:inspector").url() ?? "closed"));';
 
-test("every launcher handles SIGUSR1 before its command runs", async (t) => {
+test("every launcher installs a SIGUSR1 handler before its command runs", async (t) => {
   const launchers = launchersOf(t, 'console.log(process.listenerCount("SIGUSR1"));');
 
   for (const name of ["etcd", "etcdctl", "etcdutl"])

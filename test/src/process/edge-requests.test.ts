@@ -15,7 +15,7 @@ const put = (key: string) => client.call("KV.Put", { key: bytes(key) });
 const v2 = async (path: string, method = "GET"): Promise<Message> =>
   (await fetch(`http://${server.endpoint}/v2/keys/${path}`, { method })).json();
 
-/** Returns the events of a range from a revision on, up to the first event on `lastKey`. */
+/** Creates a watch with `request`, and returns its events up to the first event on `lastKey`. */
 async function eventsUntil(lastKey: string, request: Message): Promise<Message[]> {
   const stream = client.stream("Watch.Watch").on("error", () => {});
   stream.write({ createRequest: request });

@@ -15,7 +15,7 @@ function runExample(at: number, folder: string): string {
   assert.ok(example, "the page has this example");
   const file = join(folder, "example.mjs");
   writeFileSync(file, example.replace('"etcd-ts"', JSON.stringify(installed)));
-  // Otherwise Node would treat the example's tests as subtests of this one.
+  // Remove `NODE_TEST_CONTEXT`, or Node would treat the example's tests as subtests of the current test.
   const { NODE_TEST_CONTEXT: _, ...env } = process.env;
   return execFileSync(process.execPath, [file], { encoding: "utf8", env, timeout: 60_000 });
 }

@@ -25,7 +25,7 @@ async function call({ endpoint }: ServerProcess, ...args: readonly string[]): Pr
   return (await run(etcdctl, ["--endpoints", endpoint, ...args])).stdout;
 }
 
-test("watch resumes after the last event when the member restarts", async (t) => {
+test("etcdctl watch resumes after the last event when the member restarts", async (t) => {
   const dataDir = freshDirectory(t);
   const first = await start({ dataDir });
   await call(first, "put", "k/1", "before");
@@ -73,7 +73,7 @@ test("history lists every change of a key since the last compaction, including d
   assert.equal(await call(server, "history", "k", "--limit", "2"), '5\tPUT\t1\t\t"3"\n6\tDELETE\n');
 });
 
-test("top counts keys by prefix", async () => {
+test("etcdctl top counts keys by prefix", async () => {
   const server = await start();
   for (const key of ["app/a/1", "app/a/2", "app/b", "other"]) await call(server, "put", key, "x");
   const rows = (await call(server, "top", "--once", "--interval", "50ms")).split("\n").map((row) => row.split(/[ │]+/));

@@ -132,7 +132,7 @@ test("if a member is killed while importing a Go etcd data directory, the next s
   await (await start(killedAt(0))).kill();
   for (const point of killPoints()) {
     resetTo("go");
-    // The last file operations run in the background, and may come after the member is healthy.
+    // The last file operations run in the background, so the kill may come before or after the member becomes healthy.
     await start(killedAt(point)).then(
       (server) => server.kill(),
       (error) => assert.match(String(error), /SIGKILL/),
@@ -142,7 +142,7 @@ test("if a member is killed while importing a Go etcd data directory, the next s
   }
 });
 
-test("status, hashkv and restore fail on a snapshot that is damaged or cut short", async () => {
+test("etcdutl snapshot status, hashkv and snapshot restore fail on a corrupt or truncated snapshot", async () => {
   const intact = readFileSync(snapshot);
   const flipped = Buffer.from(intact);
   flipped[intact.indexOf("the value")]! ^= 1;

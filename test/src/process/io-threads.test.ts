@@ -16,7 +16,7 @@ const keyOf = (n: number) => Buffer.from(`k${String(n).padStart(5, "0")}`);
 const contentOf = (n: number, round: number) =>
   Buffer.alloc(n % 50 === 0 ? 100_000 : 100 + ((n * 37) % 9000), `${n}/${round} `);
 const everything = { key: Buffer.from("k"), rangeEnd: Buffer.from("l") };
-/** The deadline of calls that move megabytes, with room for a loaded machine. */
+/** The deadline of calls that transfer megabytes. It is long enough for a loaded machine. */
 const slowCallMs = 120_000;
 
 async function write(client: EtcdClient, numbers: readonly number[], round: number): Promise<void> {
@@ -31,7 +31,7 @@ async function write(client: EtcdClient, numbers: readonly number[], round: numb
 test("I/O threads run where Node supports them, and otherwise the member reports that they are unavailable", async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), [], env);
   const metrics = await (await fetch(`http://${endpoint}/metrics`)).text();
-  // Later releases of older lines may be able to transfer sockets too.
+  // Accept threads even if `hasThreads` is false, because older major versions of Node may gain socket transfer in a later release.
   if (!hasThreads && metrics.includes("\netcd_ts_io_threads 0\n"))
     await etcd.logged("running without I/O threads: this release of Node cannot transfer sockets");
   else assert.match(metrics, /^etcd_ts_io_threads 2$/m);
@@ -68,7 +68,7 @@ test("with I/O threads, large ranges at a fixed revision stay correct during wri
     check({ limit: 500 }, numbers.slice(0, 500)),
     check({ limit: 2200 }, numbers.slice(0, 2200)),
     check({ limit: 700, sortOrder: 2 }, numbers.slice(-700).reverse()),
-    // This response is larger than an I/O thread buffers for one response.
+    // This response exceeds the amount that an I/O thread buffers for one response.
     check({}, numbers),
   ];
   await Promise.all(lists());
@@ -133,16 +133,16 @@ async function listUntil(endpoint: string, isDone: () => boolean): Promise<void>
   await Promise.all(Array.from({ length: 16 }, list)).finally(() => session.close());
 }
 
-// Older releases of Node run no I/O threads, which the first test checks.
+// Skip these tests on older releases of Node, which run no I/O threads. The first test in this file covers those releases.
 if (hasThreads) {
-  test("--io-threads auto starts no threads under light load, but does under heavy reads, even if the installation is gone", async (t) => {
+  test("--io-threads auto starts threads under heavy reads but not under light load, even if the installed files were deleted", async (t) => {
     const { etcd, endpoint, installation } = await startFromCopy(t);
     const client = new EtcdClient(endpoint);
     t.after(() => client.close());
     const hasStarted = () => etcd.log.some(({ msg }) => msg === "starting I/O threads");
     await etcd.logged("I/O threads will start under load");
 
-    // Each attempt takes at least 20 ms. Run for 4.5 s, which is longer than a heavy load needs to start threads.
+    // Apply a light load for 4.5 s, which is longer than a heavy load needs to start the threads. Each attempt takes at least 20 ms.
     const endMs = performance.now() + 4500;
     await eventually("an ordinary load has run", async () => {
       await client.call("KV.Put", { key: Buffer.from("day"), value: Buffer.alloc(2048) });

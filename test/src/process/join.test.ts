@@ -32,7 +32,7 @@ async function refusal(process: EtcdProcess): Promise<string> {
   return String(line["error"]);
 }
 
-test("a member with pre-2.0 flags exits if it joins under a taken name or through itself, and the cluster is unchanged", async () => {
+test("a member with pre-2.0 flags exits if it joins with a name in use or via its own peer address, and the cluster is unchanged", async () => {
   const [client = 0, peer = 0, otherClient = 0, otherPeer = 0] = await freePorts(4);
   const bootstrapMember = machine({ name: "n1", dir: "n1", ports: [client, peer] });
   await bootstrapMember.serving();

@@ -1,4 +1,4 @@
-/** Streamed responses from a real server with a small memory limit must have the same content as buffered ones. */
+/** Tests that streamed responses from a real server with a small memory limit have the same content as buffered ones. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { bin, ServerProcess } from "../harness/index.ts";

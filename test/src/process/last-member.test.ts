@@ -1,5 +1,5 @@
 /**
- * The last member of a cluster is restarted without a quorum: its data can be read and saved, and it reports that it is
+ * Tests the last member of a cluster after a restart without a quorum: its data can be read and saved, and it reports that it is
  * not ready.
  */
 import assert from "node:assert/strict";

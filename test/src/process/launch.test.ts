@@ -17,7 +17,7 @@ test("the etcd launcher sets only flags that V8 recognizes, and writes nothing i
   assert.deepEqual(readdirSync(join(folder, "dist")), ["etcd.cjs"]);
 });
 
-test("a command that was copied without its installation suggests using a link", async (t) => {
+test("a launcher that was copied without its installation fails, and suggests a symbolic link instead", async (t) => {
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     const copy = join(freshDirectory(t), name);
     cpSync(bin(name), copy);

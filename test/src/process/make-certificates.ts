@@ -1,4 +1,4 @@
-/** Certificates made with openssl for one run, as files in a directory that the test owns. */
+/** Creates test certificates with openssl, as files in a directory that the test owns. */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -24,11 +24,11 @@ export interface CertOptions {
   readonly names?: string;
   /** Days until it expires. A negative number creates an expired certificate. */
   readonly days?: number;
-  /** The subject in openssl's syntax; default: the common name `NAME`. */
+  /** The certificate's subject in openssl's syntax; default: `/CN=` followed by the certificate's name. */
   readonly subject?: string;
 }
 
-/** Creates a certificate that the CA signs, and its key. */
+/** Creates a key, and a certificate for it that is signed by the CA named `ca`. */
 export async function makeCert(dir: string, name: string, ca: string, options: CertOptions = {}): Promise<void> {
   const { names = ownNames, days = 2, subject = `/CN=${name}` } = options;
   const request = join(dir, `${name}.csr`);

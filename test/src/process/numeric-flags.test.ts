@@ -29,18 +29,21 @@ const restricted: Readonly<Record<string, readonly string[]>> = {
   "max-txn-ops": ["1", "3", ...beyond32Bits],
   "target-voters": ["0", "4294967295"],
   "min-voters": ["1", "3", "2147483648", "4294967295"],
-  // Any other value needs --join.
+  // Only 0 is tested, because any other value needs --join.
   "bootstrap-expect": ["0"],
   "max-concurrent-streams": ["0", "3", "2147483648", "4294967295"],
   "compaction-batch-limit": ["0", "-1", "101", ...beyond32Bits],
   "compact-hash-check-time": ["1ns", "271.5ms", "596h31m23.648s", "2562047h"],
   "grpc-keepalive-timeout": ["0", "-1s", "30000.5ms", "596h31m23.648s", "2562047h"],
   "self-signed-cert-validity": ["1", "30", "8000", "300000", ...beyond32Bits],
-  // The flag table declares this one as text, because its unit depends on another flag.
+  // The flag table declares `auto-compaction-retention` as a string, because its unit depends on another flag.
   "auto-compaction-retention": ["0", "1", "1.5h", "596h31m23.648s", "2562047h", "2147483648"],
 };
 
-/** These flags depend on each other, and must be equal on all members. `timings` has non-round and extreme pairs of values. */
+/**
+ * The two timing flags, which depend on each other and must be equal on all members. `timings` lists non-round and extreme pairs
+ * of values for them.
+ */
 const timingFlags = ["heartbeat-interval", "election-timeout"];
 const timings = [
   [53, 521],
@@ -62,7 +65,10 @@ const rows = [...flagRows.values()].filter(
     !timingFlags.includes(name),
 );
 
-/** Yields a flag's test values endlessly, in seeded order. Each round of an unrestricted flag adds one random value. */
+/**
+ * Yields a flag's test values endlessly, in seeded order. For a flag that is not in `restricted`, each pass over the values adds
+ * one random value.
+ */
 function* valuesOf({ name, kind }: FlagRow): Generator<string, never> {
   for (;;) {
     const arbitrary = kind === "duration" ? `${1 + random.below(2 ** 31)}us` : `${1 + random.below(100_000)}`;

@@ -19,7 +19,10 @@ function blocksOf(page: string): string[][] {
   return scripts.filter((lines) => lines.every((line) => runnable.test(line) && !line.includes("…")));
 }
 
-/** Starts a server, and returns a function that runs a script against it. Addresses are rewritten, and profiles last 1 s. */
+/**
+ * Starts a server, and returns a function that runs a shell script against it. The script is rewritten to use the server's
+ * addresses, and to record pprof profiles for only 1 s.
+ */
 async function serve(
   t: TestContext,
 ): Promise<(script: string) => { done: Promise<number | null>; said(): string; end(): void }> {
@@ -54,7 +57,7 @@ for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/up
     for (const lines of blocks) {
       const shell = run(lines.filter((line) => !waits.test(line)).join("\n"));
       assert.equal(await shell.done, 0, shell.said());
-      // The usage is printed for an unknown subcommand, without a failing exit code.
+      // An unknown subcommand prints the usage but exits with code 0, so check the output too.
       assert.doesNotMatch(shell.said(), /^usage:/im);
     }
   });

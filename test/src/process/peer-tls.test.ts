@@ -20,7 +20,7 @@ import { freshDirectory } from "./start-member.ts";
 
 after(endAll);
 
-/** Bootstraps two members with mTLS. The second one's client certificate belongs to another machine. */
+/** Bootstraps two members with peer mTLS. The second member's client certificate is issued for a different IP address. */
 async function found(t: { after(run: () => void): void }, flags: readonly string[]): Promise<EtcdProcess[]> {
   const dir = freshDirectory(t);
   await makeCa(dir, "ca");
@@ -50,7 +50,7 @@ test("a peer with another machine's certificate is rejected, and the rejection i
   const [first, second] = await found(t, []);
   const line = await first!.logged("rejected connection on peer endpoint");
   assert.match(String(line["error"]), /x509: certificate is valid for 192\.0\.2\.7, not 127\.0\.0\.1/);
-  // The second member retries its streams, so it has made several attempts when it logs this.
+  // The second member retries its peer streams, so it has made several attempts by the time that it logs this message.
   await second!.logged("failed to reach a peer");
   const rejections = () => first!.log.filter(({ msg }) => msg === "rejected connection on peer endpoint");
   assert.equal(rejections().length, 1);

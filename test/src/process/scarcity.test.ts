@@ -90,7 +90,7 @@ async function loopback(more: Partial<Place>): Promise<Place> {
   return { host: "127.0.0.1", ports: [client, peer], ...more };
 }
 
-/** Changes the soft limit on the open files of a running server; with 3 it can open none. */
+/** Sets the soft limit on the number of open files of a running server. With a limit of 3, the server cannot open any file. */
 const limitTo = (pid: number, count: number) => execFileSync("prlimit", [`--pid=${pid}`, `--nofile=${count}:`]);
 
 const logged = ({ process }: ClusterMember, pattern: RegExp) =>

@@ -15,7 +15,7 @@ interface Bootstrap {
   readonly flags: readonly string[];
 }
 
-/** Bootstraps three members that know only a domain, and not each other. */
+/** Bootstraps three members that are given only a domain, and find each other through DNS SRV records. */
 async function found(t: TestContext, { scheme, service, flags }: Bootstrap) {
   const ports = await freePorts(3);
   const names = await NameServer.open({ [service]: ports.map((port) => ({ host: "localhost", port })) });

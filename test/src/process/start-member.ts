@@ -28,7 +28,7 @@ export async function startMember(
   return { etcd, endpoint: await etcd.serving() };
 }
 
-/** Collects the cleanups of a test. */
+/** The part of a test context that registers cleanup functions. */
 interface Undo {
   after(run: () => unknown): void;
 }
@@ -38,7 +38,8 @@ export function freshDirectory(test: Undo): string {
   const path = mkdtempSync(join(tmpdir(), "etcd-process-"));
   const remove = () => rmSync(path, { recursive: true, force: true });
   test.after(() => {
-    // Removal can fail if a server that a later hook stops is still writing here. Throwing would skip that hook, so retry at exit.
+    // Removal can fail if a server that a later hook stops is still writing to the directory. Throwing would skip that hook, so retry
+    // at exit.
     try {
       remove();
     } catch {

@@ -114,7 +114,7 @@ test("a member whose client port is in use exits with 1, and logs the address", 
  */
 const asRoot = ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"];
 
-test("a member that may not create its data directory exits with 1, and logs the path", {
+test("a member without permission to create its data directory exits with 1, and logs the path", {
   skip: process.getuid?.() === 0 && skipWithout("setpriv"),
 }, async (t) => {
   const parent = join(freshDirectory(t), "locked");

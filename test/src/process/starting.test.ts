@@ -23,7 +23,7 @@ test("--listen-client-http-urls disables HTTP on the other client addresses", {
   await etcd.stop();
 });
 
-test("a second process on a data directory logs that it waits for the first, then starts with its data", {
+test("a second process on the same data directory logs that it is waiting, and starts with the data once the first has stopped", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const dataDir = freshDirectory(t);

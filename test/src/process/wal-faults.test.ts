@@ -19,7 +19,7 @@ const failingSyncs = `
   fs.fdatasync = (fd, done) => (fault() ? setImmediate(done, fault()) : fdatasync(fd, done));
   fs.fdatasyncSync = (fd) => { if (fault()) throw fault(); fdatasyncSync(fd); };`;
 
-test("a failed fsync is not acknowledged, and the process exits with code 1, naming the file and how to repair it", async (t) => {
+test("a write whose fsync fails is not acknowledged, and the process exits with code 1, naming the file and how to repair it", async (t) => {
   const dir = freshDirectory(t);
   const dataDir = join(dir, "data");
   const script = join(dir, "fail.cjs");

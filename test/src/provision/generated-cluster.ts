@@ -25,9 +25,9 @@ export interface GeneratedClusterOptions {
   readonly via?: readonly string[];
 }
 
-/** Runs the tools on a cluster's folder, and members from copies of it. */
+/** Runs `etcdutl` and `etcdctl` on a folder that `etcdutl init` generates, and starts members from copies of that folder. */
 export class GeneratedCluster {
-  /** The folder that `etcdutl` writes. */
+  /** The folder in which `etcdutl init` generates the cluster's files. */
   readonly folder: string;
   readonly #options: GeneratedClusterOptions;
   readonly #members = new Map<string, EtcdProcess>();
@@ -37,7 +37,7 @@ export class GeneratedCluster {
     this.folder = join(options.dir, "cluster");
   }
 
-  /** Runs `etcdutl`, with the cluster's folder in place of the word DIR. */
+  /** Runs `etcdutl` with the arguments in `line`, in which the word DIR stands for the cluster's folder. */
   tryEtcdutl(line: string, env: NodeJS.ProcessEnv = {}): Promise<Finished> {
     const words = line.split(" ").map((word) => (word === "DIR" ? this.folder : word));
     return this.#run([this.#program("etcdutl"), ...words], env);
@@ -48,7 +48,7 @@ export class GeneratedCluster {
     return outputOf(await this.tryEtcdutl(line, env));
   }
 
-  /** Runs `etcdctl` after it has sourced the copy of a user's `env`. Rejects if the command fails. */
+  /** Runs `etcdctl` in a shell that has sourced the `env` file from the host's copy of a user's folder. Rejects if the command fails. */
   async etcdctl(line: string, { as = "admin", program = this.#program("etcdctl") } = {}): Promise<string> {
     const script = '. "$1" && shift && exec "$@"';
     const command = ["sh", "-c", script, "sh", join(this.copyOf(as), "env"), program, ...line.split(" ")];
@@ -74,7 +74,7 @@ export class GeneratedCluster {
     }
   }
 
-  /** Returns the paths of the certificate in the copy of a user's folder. */
+  /** Returns the paths of a user's certificate, key and CA file, in the host's copy of the user's folder. */
   filesOf(folder: string): TlsFiles {
     const tls = join(this.copyOf(folder), "tls");
     return { ca: join(tls, "ca.crt"), cert: join(tls, "client.crt"), key: join(tls, "client.key") };
@@ -91,7 +91,7 @@ export class GeneratedCluster {
     return member;
   }
 
-  /** Resolves when the cluster has this many members, and each is a voter that serves linearizable reads. */
+  /** Resolves when the cluster has `count` members, and each is a voter that serves linearizable reads. */
   async healthy(count: number): Promise<void> {
     const attempt = async () => {
       const output = await this.etcdctl("endpoint health --cluster -w json");

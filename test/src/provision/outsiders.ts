@@ -23,8 +23,8 @@ export function memberFiles(
 }
 
 /**
- * Tries to put a key on every endpoint until it is stopped. Its certificate passes TLS but names no existing user, so only
- * authentication keeps it out.
+ * A client that tries to put a key on every endpoint until it is stopped. Its certificate passes TLS verification but names no
+ * existing user, so only authentication keeps it out.
  */
 export class Outsider {
   readonly #loops: Promise<void>[];

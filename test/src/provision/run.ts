@@ -76,7 +76,7 @@ async function createHosts(kind: string, dir: string): Promise<void> {
     hostsFile += `${host} ${hostForms.DNS(index + 1)}\n`;
   }
 
-  // The suite has a mount namespace of its own, so no other process sees this file.
+  // The suite has its own mount namespace, so no other process sees the replaced /etc/hosts.
   writeFileSync(join(dir, "hosts"), hostsFile);
   execFileSync("mount", ["--bind", join(dir, "hosts"), "/etc/hosts"]);
 }

@@ -120,7 +120,7 @@ test("a key of 200 kB can be written, read and watched through the proxy", optio
   await tenant.delete(key);
 });
 
-test("the proxy's cache serves repeated reads, but not after the key is overwritten directly", options, async () => {
+test("the proxy's cache serves repeated reads, but not after the key is overwritten without going through the proxy", options, async () => {
   const read = async () => (await tenant.get("cached", { serializable: true }))?.value;
   await direct.put("t1/cached", "1");
   assert.deepEqual([await read(), await read()], ["1", "1"]);
@@ -161,7 +161,7 @@ test("a rate limit is set through the proxy, and its retry delay reaches the cli
 });
 
 // This test enables authentication, so it must come last.
-test("with authentication, the cache and the shared streams follow each caller's permissions", options, async () => {
+test("with authentication, the proxy's cache and shared streams enforce each caller's permissions", options, async () => {
   await direct.call(KV.Put, { key: bytes("t1/forbidden"), lease: 2n });
   for (const name of ["root", "app"]) {
     await direct.call(Auth.UserAdd, { name, password: name });

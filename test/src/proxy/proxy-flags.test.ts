@@ -77,7 +77,7 @@ test("the proxy honours --enable-pprof and --max-send-bytes, and its gRPC loggin
   assert.doesNotMatch(proxy.program.stderr, /hush/);
 });
 
-test("a client with keepaliveWithoutCalls, which --permit-without-stream sets, pings an idle connection", async (t) => {
+test("a client with keepaliveWithoutCalls (the proxy's --permit-without-stream) pings an idle connection", async (t) => {
   const { member, endpoint } = await startMember(t);
   using client = new EtcdClient({ endpoints: endpoint, keepaliveIntervalMs: 20, keepaliveWithoutCalls: true });
   const [[session]] = await Promise.all([once(member, "session"), client.get("a")]);

@@ -29,7 +29,7 @@ async function watcherCount(): Promise<number> {
 
 // Skip the check of the member list, because a proxy lists itself in place of the members.
 for (const { name, run } of clientChecks.filter((check) => check.name !== "maintenance and members")) {
-  test(`the client through the proxy: ${name}`, async () => {
+  test(`through the proxy, the client passes the shared scenario: ${name}`, async () => {
     using client = new EtcdClient({ endpoints: proxy.endpoint });
     await run(client, proxy.endpoint);
   });
@@ -95,7 +95,7 @@ test("no event is lost or duplicated while the proxy's connection to the member 
   using writer = new EtcdClient({ endpoints: server.endpoint });
   for (let index = 0; index < count; index++) {
     await writer.put(`cut/${index % 7}`, `${index} ${"x".repeat(200)}`);
-    // The replay after one disconnect must finish before the next.
+    // Let the watchers catch up, because the replay after one disconnect must finish before the next disconnect.
     while (heard.some((list) => list.length < index - 30)) await writer.get("cut/0");
   }
   await done;

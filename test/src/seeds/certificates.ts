@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 const days = "30";
 
-/** Writes `fixtures/ca` in a folder. */
+/** Writes the certificates to `fixtures/ca` below `folder`. */
 export function writeCertificates(folder: string): void {
   const ca = join(folder, "fixtures", "ca");
   mkdirSync(ca, { recursive: true });

@@ -38,7 +38,7 @@ for (const { name, expected, actual, how } of alike) {
 }
 
 for (const { name, expected, actual, how } of different) {
-  test(`compareJson() refuses ${name}`, () => {
+  test(`compareJson() reports a difference for ${name}`, () => {
     assert.notDeepEqual(compareJson(expected, actual, { ...plain, ...how }), []);
   });
 }

@@ -14,11 +14,11 @@ const never = "0001-01-01T00:00:00Z";
 const hexIdPattern = new RegExp(`^${printedId}$`);
 const ttlToleranceSeconds = 2;
 
-/** The options of a comparison with a document. */
+/** Options for comparing an actual response with the one that a document shows. */
 export interface Comparing {
   /** Offset that is added to every v2 index in the document before comparing. */
   readonly shift: number;
-  /** Whether the order of a listing must match too. */
+  /** Whether the nodes of a directory listing must also be in the same order. */
   readonly isSorted: boolean;
 }
 

@@ -20,10 +20,10 @@ import { seed001 } from "./seed-001.ts";
 import { seed002 } from "./seed-002.ts";
 import type { Chapter, Run, Seed, Step } from "./step.ts";
 
-/** The documents, oldest API last. */
+/** The etcd documents whose example commands are run, ordered from the newest API to the oldest. */
 const seeds: readonly Seed[] = [seed000, seed001, seed002];
 
-/** The arguments of `unshare` before a command that is to run in a new network namespace. */
+/** The `unshare` arguments that run the command that follows them in a new network namespace. */
 const unshareArgs = [
   "--net",
   ...(process.getuid?.() === 0 ? [] : ["--map-root-user"]),
@@ -33,7 +33,7 @@ const unshareArgs = [
   "sh",
 ];
 
-/** Runs the documents, and returns the exit code. */
+/** Runs the example commands of the etcd documents, and returns the exit code. */
 export const main = defineSuite({
   name: "seeds",
   options: { chapter: "", exec: bin("etcd"), verbose: false, here: false },

@@ -734,7 +734,7 @@ const statistics: Chapter = {
   ],
 };
 
-/** Commands of the etcd 2 documentation. */
+/** The example commands from the etcd 2 documentation. */
 export const seed000: Seed = {
   name: "000",
   chapters: [

@@ -19,7 +19,7 @@ function peer(i: 1 | 2 | 3 | 4): Start {
   };
 }
 
-/** The steps that start a cluster of three machines. */
+/** The steps that start a cluster of three machines (members, in etcd 0.x terms). */
 export const cluster: readonly Step[] = [peer(1), peer(2), peer(3)];
 
 function configured(config: string, response: Json): Run {
@@ -250,5 +250,5 @@ const lostDisk: Chapter = {
   ],
 };
 
-/** All chapters about machines, in order. */
+/** All chapters about machines (members, in etcd 0.x terms), in order. */
 export const machineChapters: readonly Chapter[] = [standingBy, replacement, comingBack, lostDisk, discovery, tls];

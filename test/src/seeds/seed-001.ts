@@ -820,7 +820,7 @@ const clusterConfig: Chapter = {
   ],
 };
 
-/** Commands of the etcd 0.4 documentation. */
+/** The example commands from the etcd 0.4 documentation. */
 export const seed001: Seed = {
   name: "001",
   chapters: [

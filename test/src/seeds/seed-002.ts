@@ -418,7 +418,7 @@ const keyUsage: Chapter = {
   ],
 };
 
-/** Commands of the README of 0.2.0-rc1. */
+/** The example commands from the README of etcd 0.2.0-rc1. */
 export const seed002: Seed = {
   name: "002",
   chapters: [

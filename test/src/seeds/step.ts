@@ -8,23 +8,23 @@ export type Json = string | number | boolean | null | readonly Json[] | { readon
 
 /** The expected output and exit status of a command. */
 export interface Answer {
-  /** The HTTP status of the last response. By default it is not checked. */
+  /** The expected HTTP status of the command's last response. By default it is not checked. */
   readonly status?: number;
-  /** Headers of the last response. */
+  /** The expected headers of the command's last HTTP response. */
   readonly headers?: Readonly<Record<string, string | RegExp>>;
   /** The expected JSON body. See `compareJson` for the differences that are tolerated. */
   readonly json?: Json;
   /** An example JSON body. The actual body must have the same fields and types, but may have other values. */
   readonly shape?: Json;
-  /** The whole body as text, ignoring trailing whitespace, or a pattern that it must match. */
+  /** The expected body as text, ignoring trailing whitespace, or a pattern that the body must match. */
   readonly text?: string | RegExp;
   /** A pattern that curl's stderr must match. */
   readonly stderr?: RegExp;
-  /** The expected exit of curl; by default it must succeed. */
+  /** The expected exit status of curl; by default it must succeed. */
   readonly exit?: "failing" | "either way";
 }
 
-/** Runs a command and waits for it to exit. */
+/** A step that runs a command and waits for it to exit. */
 export interface Run extends Answer {
   readonly run: string;
   /** The role of the member that receives the request, in place of the member that the command names. */
@@ -35,7 +35,7 @@ export interface Run extends Answer {
   readonly remark?: string;
 }
 
-/** Starts a command in the background ("in one terminal"), and continues once the server has registered the watcher. */
+/** A step that starts a command in the background ("in one terminal"), and completes once the server has registered the watcher. */
 export interface Watch {
   readonly watch: string;
   readonly as: string;
@@ -47,17 +47,17 @@ export interface Returns extends Answer {
   readonly remark?: string;
 }
 
-/** Starts a server and continues when it responds. */
+/** A step that starts a server, and completes when the server responds. */
 export interface Start {
   readonly start: string;
   readonly as: string;
-  /** Whether to continue without waiting, because this server responds only after the next server has started. */
+  /** Whether to continue without waiting for this server, because it responds only after the next server has started. */
   readonly needsNext?: boolean;
   /** The client URL: scheme, host and port. */
   readonly url: string;
 }
 
-/** Sends a signal to a server, selected by name or as the current leader. */
+/** A step that sends a signal to a server, selected by name or as the current leader. */
 export interface Kill {
   readonly kill: string;
   readonly signal: "SIGINT" | "SIGKILL";
@@ -73,7 +73,7 @@ export function given(...commands: readonly string[]): Given[] {
   return commands.map((command) => ({ given: command }));
 }
 
-/** Writes a filler key until the next change will have this index, so that the server's indexes match the document's. */
+/** A step that writes a filler key until the next change will have this index, so that the server's indexes match the document's. */
 export interface Index {
   readonly index: number;
 }
@@ -86,7 +86,7 @@ export interface Chapter {
   readonly title: string;
   /** Extra server flags that select the etcd release to emulate. The document's commands do not contain them. */
   readonly flags?: readonly string[];
-  /** An offset for every index in the document, because releases differ in how much they write before the first request. */
+  /** An offset that is added to every v2 index in the document, because releases differ in how much they write before the first request. */
   readonly shift?: number;
   /** Whether the chapter needs the certificates that the document's commands expect in `fixtures/ca`. */
   readonly hasCertificates?: boolean;

@@ -15,7 +15,7 @@ export interface Ended {
   readonly exit: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** The status of the last response, after any redirects. */
+  /** The HTTP status of the last response, after any redirects. */
   readonly status: number | undefined;
   readonly headers: ReadonlyMap<string, string>;
 }
@@ -102,7 +102,10 @@ export class Terminal {
   }
 }
 
-/** Starts a shell that detects this process's exit by the end of its input, and then kills the child's process group. */
+/**
+ * Ensures that the child's process group is killed when this process exits. A helper shell detects the exit by the end of its
+ * standard input.
+ */
 function endWithUs(child: ChildProcess): void {
   const guard = spawn("sh", ["-c", 'read -r _; kill -9 -"$0"', String(child.pid)], {
     stdio: ["pipe", "ignore", "ignore"],
@@ -111,7 +114,7 @@ function endWithUs(child: ChildProcess): void {
   child.once("close", () => guard.kill("SIGKILL"));
 }
 
-/** Returns a shell's exit code. After the timeout, kills it and everything that it started. */
+/** Waits for a shell to exit, and returns its exit code. After `timeoutMs`, kills the shell and everything that it started. */
 async function exitWithin(shell: Program, timeoutMs: number): Promise<number | null> {
   const timer = setTimeout(() => shell[Symbol.dispose](), timeoutMs);
   const { code } = await shell.exited;

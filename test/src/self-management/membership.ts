@@ -29,7 +29,7 @@ export interface ManagedOptions {
   readonly initialCount: number;
   /** Whether peers start without TLS, and so need a join token. */
   readonly startsPlain?: boolean;
-  /** Returns further flags of a member. */
+  /** Returns additional flags for the member with this name. */
   flagsOf(name: string): readonly string[];
 }
 

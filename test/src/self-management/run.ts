@@ -1,6 +1,6 @@
 /**
- * Clusters of real processes that manage themselves: nobody runs a membership command. `--only NAME` selects a scenario, and
- * `--sample` runs a short one for CI.
+ * Tests clusters of real processes that manage their own membership, without any membership command from an operator. `--only
+ * NAME` selects a scenario, and `--sample` runs a short scenario for CI.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -25,7 +25,7 @@ import {
 } from "./membership.ts";
 
 interface Scenario extends ManagedOptions {
-  /** The steps in order, by description. */
+  /** The steps to run in order, keyed by their descriptions. */
   readonly steps: Readonly<Record<string, (fixture: Fixture) => Promise<void>>>;
 }
 
@@ -145,7 +145,10 @@ async function leads(cluster: ProcessCluster, member: ClusterMember): Promise<vo
   await eventually(`${member.name} leads`, isLeading, 2 * leadsAgainMsMax);
 }
 
-/** Stops the preferred member, and waits for another leader, so that on its return it cannot simply win the election. */
+/**
+ * Stops the preferred leader, and waits until another member leads, so that the preferred member cannot simply win the election
+ * when it returns.
+ */
 async function depose(cluster: ProcessCluster, signal: NodeJS.Signals): Promise<ClusterMember> {
   const preferred = cluster.member("m3");
   await preferred.process!.kill(signal);

@@ -37,7 +37,7 @@ export function generateConfiguration(seed: number, attempt: number): Configurat
 }
 
 function spellFlag(random: SeededRandom, flag: string, value: string): string[] {
-  // A boolean takes its value only after `=`.
+  // A boolean flag accepts a value only in the form `--flag=value`.
   const mayBeSwitch = /^(true|false|T|0)$/.test(value);
   const words = mayBeSwitch || random.below(2) === 0 ? [`${flag}=${value}`] : [flag, value];
 

@@ -3,7 +3,7 @@
  * is the port of a running member. Files are relative to a working directory whose parent holds the certificates.
  */
 
-/** Flags with their values, which are set together. */
+/** A combination of flags to test together, as a map from flag name to value. */
 export type Setting = Readonly<Record<string, string>>;
 
 /** Returns one setting for each combination of a flag in the space-separated `flags` and a value. Each also includes `others`. */

@@ -45,7 +45,7 @@ async function openSurroundings({ dir, defer }: Resources): Promise<Surroundings
   return { dir, memberPort: member.ports[0] };
 }
 
-/** Draws configurations until Go etcd starts with one, so that every seed also tests etcd-ts. */
+/** Generates configurations until Go etcd starts with one, so that every seed yields a configuration to test etcd-ts with. */
 async function checkSeed(seed: number, surroundings: Surroundings & { go: string }): Promise<string> {
   const ports = await freePorts(3);
 
@@ -82,7 +82,10 @@ function listedErrors(): string[] {
   return [...section.matchAll(/ \*([^*|]+)\*/g)].map(([, error]) => error!);
 }
 
-/** Returns the output of a program that does not become healthy, or whose timers overflow; otherwise undefined. */
+/**
+ * Starts a program with a configuration. Returns its output if it does not become healthy or a timer overflows, and otherwise
+ * undefined.
+ */
 async function failureOf(
   binary: string,
   { args, env, file = "", dir, port }: Configuration & { dir: string; port: number },

@@ -1,6 +1,6 @@
 /**
- * Users and roles in a simulation: changes them during the other load, attempts forbidden requests, and checks that all
- * members agree at the end. All other clients use a certificate for `root`, and so are never denied.
+ * Simulates users and roles: changes them while the other load runs, attempts forbidden requests, and checks that all members
+ * agree at the end. All other clients use a certificate for `root`, and so are never denied.
  */
 import { authpb, type MethodInfo, PutRequest, RangeRequest, services } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
@@ -44,7 +44,7 @@ export class AuthSimulation {
       );
   }
 
-  /** Compares the members' users and roles. Call it when all have applied the same index. */
+  /** Checks that all members have the same users and roles. Call it when all have applied the same index. */
   compare(): void {
     const [first, ...others] = this.#hosts.flatMap(({ life }) => life?.member ?? []);
     if (first === undefined) return;

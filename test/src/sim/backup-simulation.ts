@@ -1,6 +1,7 @@
 /**
- * Runs an ordinary schedule with continuous backup on. The destination is slow, has outages, and sometimes stores an object although
- * it reports a failure. Afterwards the archive must hold the final state, verify, and restore random revisions to the model's state.
+ * Runs an ordinary schedule with continuous backup enabled. The backup destination is slow, has outages, and sometimes stores an
+ * object although it reports a failure. Afterwards the archive must contain the final state and pass verification, and a restore
+ * of a random revision must match the model.
  */
 
 import { KeyValue, RangeRequest } from "@etcd-ts/proto";
@@ -34,7 +35,10 @@ export interface BackupVerdict {
 
 type RestoredState = Awaited<ReturnType<MemoryArchive["restore"]>>["state"];
 
-/** The history limit that every second restore uses. Beyond it, old revisions may be dropped, as in a restore with a revision bump. */
+/**
+ * Maximum number of old revisions to keep (`historyMax`), which every second restore sets. Further history may be dropped, as in a
+ * restore with a revision bump.
+ */
 const droppedHistoryMax = 4;
 const revisionsChecked = 8;
 const everything = RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
@@ -114,7 +118,7 @@ function withBackup(plan: Plan, { archive, random, members, defect }: BackupPart
   const outages = [0, 1]
     .map(() => random.below(plan.durationMs - 3_000))
     .map((fromMs) => [fromMs, fromMs + random.below(3_000)] as const);
-  // One member of a larger cluster runs without backup, as a Go etcd member would.
+  // In some schedules with three or more members, one member runs without backup, as a Go etcd member would.
   const hasPlainMember = seed % 2 === 0 && plan.bootstrapMembers >= 3 && plan.forcedStart === undefined;
   let plainStore: MemoryDisk | undefined;
 
@@ -144,7 +148,7 @@ function withBackup(plan: Plan, { archive, random, members, defect }: BackupPart
 }
 
 interface Destination {
-  /** The clock of the member's process: the operations of a dead process never finish. */
+  /** The clock of the member's process. Operations are scheduled on it, so that those of a dead process never finish. */
   readonly clock: Clock;
   readonly random: SeededRandom;
   readonly outages: readonly (readonly [fromMs: number, toMs: number])[];

@@ -1,6 +1,6 @@
 /**
- * Recognizes the errors that only a bug can cause. No injected fault excuses one, whether it ends a member, is wrapped in another
- * error, or is only logged.
+ * Recognizes the errors that only a bug can cause. Such an error is always a violation, whatever faults were injected, and whether
+ * it stops a member, is wrapped in another error, or is only logged.
  */
 import { RaftInvariantError } from "@etcd-ts/raft";
 import type { Logger, PeerNetwork } from "@etcd-ts/server";
@@ -28,7 +28,7 @@ export function withCauses(error: unknown): unknown[] {
   return found;
 }
 
-/** Returns whether an error, its text or one of its causes shows a bug. */
+/** Returns whether an error or one of its causes indicates a bug, judging by its class name or message. */
 export function isBug(error: unknown): boolean {
   return withCauses(error)
     .map(String)

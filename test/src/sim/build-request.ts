@@ -1,4 +1,4 @@
-/** Turns steps into requests: fills in the revisions, leases and bytes that a schedule names only by number. */
+/** Converts schedule steps into requests. It fills in the revisions, lease IDs and bytes that a schedule specifies only by number. */
 import {
   Compare,
   CompareTarget,

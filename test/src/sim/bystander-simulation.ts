@@ -40,13 +40,13 @@ const tickMs = 100;
 const deleteMs = 10;
 const tombstoneKeyBytes = 18;
 const putsPerTxn = 100;
-/** The timeout of a probe, which is Kubernetes' default. */
+/** The timeout of a health probe. It equals the default in Kubernetes. */
 const probeMsMax = 1_000;
 /** The timeout of the real peer transport. */
 const peerTimeoutMs = 5_000;
 /** The number of reads that each member receives during a leadership transfer, one per millisecond. */
 const transferReadCount = 30;
-/** The time for which a leader with half of the members waits for the witness. */
+/** The time for which a leader that reaches only half of the members waits for the witness before it steps down. */
 const witnessWaitMs = 2_000;
 /** The time that a member has to catch up after a disturbance, possibly by a snapshot. */
 const catchUpMs = 1_000;
@@ -67,7 +67,7 @@ const disturbances = [
 const witnessDisturbances = ["halfLoss", "halfLoss", "witnessLoss"] as const;
 type Disturbance = (typeof disturbances | typeof witnessDisturbances)[number] | "partition";
 
-/** The parameters of one run. By default the seed chooses eight disturbances; with a witness it chooses two, and adds a partition. */
+/** The parameters of one run. By default the seed selects eight disturbances, or, with a witness, two disturbances plus a partition. */
 export interface BystanderPlan {
   readonly seed: number;
   readonly disturbances?: readonly Disturbance[];
@@ -107,7 +107,7 @@ class BystanderSimulation {
   readonly #bystanders: Bystander[] = [];
   /** The time until which fsync calls hang, by host index. */
   readonly #hungUntilMs: number[] = [];
-  /** The hosts whose probes must pass now. */
+  /** The hosts whose health probes must currently pass. */
   #healthy: readonly SimulatedHost[] = [];
   /** For each host, the time until which the writes that are sent to it are allowed to fail. */
   readonly #disturbedUntilMs = new Map<SimulatedHost, number>();
@@ -222,8 +222,8 @@ class BystanderSimulation {
   }
 
   /**
-   * Cuts the seed's set of links for longer than a bystander's TTL, at times with lost and late responses of the witness. No lease may
-   * be lost, and renewals may pause only without a quorum.
+   * Cuts the links that the seed selects, for longer than a bystander's lease TTL. In some runs, witness responses are also lost
+   * or delayed. No lease may be lost, and renewals may pause only while there is no quorum.
    */
   async #partition(): Promise<void> {
     const partition = witnessPartition(this.#hosts.length, Math.floor(this.#plan.seed / 3));
@@ -376,7 +376,7 @@ class BystanderSimulation {
     });
   }
 
-  /** Calls a method as root, and lets time pass until it has responded. */
+  /** Calls a gRPC method as root, and advances the clock until the response arrives. */
   async #call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,

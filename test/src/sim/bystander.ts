@@ -1,6 +1,7 @@
 /**
- * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client with
- * keep-alive pings, it leaves its member only when that stops responding or ends a stream. During a partition it renews at every member.
+ * A well-behaved client in the simulation. It renews a short lease on time, holds a lock and watches a prefix. Like a gRPC client
+ * with keepalive pings, it switches to another member only when its current member stops responding or ends a stream. During a
+ * partition it renews at every member.
  */
 
 import { type mvccpb, services, WatchCreateRequest, WatchRequest, type WatchResponse } from "@etcd-ts/proto";
@@ -12,7 +13,7 @@ import type { World } from "./world.ts";
 
 export const bystanderUser = "bystander";
 export const bystanderTtl = 5;
-/** The keys that a bystander watches. Its lock is among them. */
+/** The key range that a bystander watches. It includes the key of the bystander's lock. */
 export const watchedRange = { key: bytesOf("w/"), rangeEnd: bytesOf("w0") };
 
 const renewalMs = 1_000;
@@ -22,7 +23,7 @@ const pingTimeoutMs = 1_000;
 /** Maximum time from the acknowledgement of a write to the arrival of its watch event. It includes the time to detect a hung disk. */
 const eventMsMax = 7_000;
 
-/** The cluster that a bystander uses, and its lease, which holds its lock. */
+/** The cluster that a bystander uses, and the lease to which its lock is attached. */
 export interface BystanderParts {
   readonly world: World;
   readonly hosts: readonly SimulatedHost[];
@@ -67,7 +68,7 @@ export class Bystander {
     return this.#nextRevision;
   }
 
-  /** Records that a write of `count` watched keys was acknowledged. */
+  /** Records that a write of `count` watched keys was acknowledged at `revision`, so that their events must arrive within `eventMsMax`. */
   expect(revision: number, count: number): void {
     this.#expected.push({ revision, count, dueMs: this.#nowMs + eventMsMax });
   }
@@ -77,7 +78,10 @@ export class Bystander {
     this.#excusedUntilMs = this.#nowMs + forMs;
   }
 
-  /** Announces a partition, in which a member without a quorum may refuse renewals and delay events. */
+  /**
+   * Notifies the bystander of a partition for the next `forMs`, during which a member without a quorum may refuse renewals and
+   * delay events.
+   */
   partition(forMs: number): void {
     this.#healedMs = this.#nowMs + forMs;
   }

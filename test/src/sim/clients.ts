@@ -23,7 +23,7 @@ export class Clients {
   readonly #history: History;
   /** The highest revision that any client has seen. */
   latest = 1;
-  /** The highest revision that the observer has received. Compactions stay below it. */
+  /** The highest revision that the observer (the watch on all keys) has received. Compactions stay below this revision. */
   observed = 1;
 
   constructor(world: World, history: History) {

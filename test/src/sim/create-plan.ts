@@ -21,7 +21,7 @@ import { drawWitness, witnessHosts } from "./witness-plan.ts";
 
 const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
-/** The mean times between requests, of which each schedule picks one. Some schedules are busy, and in others requests rarely overlap. */
+/** The possible mean times between requests. Each schedule picks one, so some schedules are busy, and in others requests rarely overlap. */
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 
@@ -72,7 +72,8 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const changes = hosts < 3 ? 0 : draw.below(4);
   for (let i = 0; i < changes; i++) add(draw.below(durationMs), draw.change());
   const snapshotCount = draw.pick([5, 20, 50, 1000]);
-  // Most schedules with a witness leave out v2, authentication and the last restart, so that many more of them are affordable.
+  // Most schedules with a witness leave out v2, authentication and the final restart, so that they are fast and many more of them can
+  // run.
   const isLean = witness && seed % 8 !== 0;
   if (!isLean) for (const { atMs, what } of drawV2({ seed, durationMs })) add(atMs, what);
   const ending = drawEnding(new Draw(new SeededRandom(seed * 5 + 7_000_000)), hosts);

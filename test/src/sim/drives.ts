@@ -21,10 +21,10 @@ export interface DriveUser {
 
 const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 
-/** The drives of one host. */
+/** The simulated storage of one host: its file system and its backend store. */
 export class Drives {
   readonly #random: SeededRandom;
-  /** Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread pool for good. */
+  /** Minimum duration of an fsync. On half of the hosts it is so long that the WAL soon moves its fsyncs to the thread pool permanently. */
   readonly #syncMsMin: number;
   #disk: FakeDisk;
   #store = new MemoryDisk();
@@ -42,7 +42,7 @@ export class Drives {
     return this.#disk;
   }
 
-  /** Committed content of the backend. */
+  /** The committed content of the backend store. */
   get store(): MemoryDisk {
     return this.#store;
   }
@@ -150,6 +150,6 @@ function writtenLength(bytes: Uint8Array): number {
 /** Returns whether an operation allocates disk space. */
 function grows({ kind, path }: DiskOperation): boolean {
   if (kind === "preallocate" || kind === "create" || kind === "mkdir") return true;
-  // The WAL writes into preallocated space.
+  // A write to the WAL needs no new space, because WAL segments are preallocated.
   return kind === "write" && !path.includes("/wal/");
 }

@@ -1,4 +1,4 @@
-/** Failures that an injected fault explains. Each is tolerated under a name and counted, so that a suite's output shows what it let pass. */
+/** Tracks failures that an injected fault explains. Each is tolerated and counted under a name, so that a suite's output lists them. */
 import { isBug, withCauses } from "./bugs.ts";
 
 /** An error that a fault is expected to cause. */
@@ -9,18 +9,18 @@ export interface Excuse {
   readonly errorClass: abstract new (
     ...args: never[]
   ) => Error;
-  /** A pattern that the error's message must also match, for a class that is used for other errors too. */
+  /** A pattern that the error's message must also match. It is needed if other errors have the same class. */
   readonly message?: RegExp;
 }
 
-/** How often each excuse was used, by name. */
+/** Number of times that each kind of tolerated failure occurred, by name. */
 export type ExcuseCounts = Readonly<Record<string, number>>;
 
-/** Counts the excuses used by one run, or by a series of runs. */
+/** Counts the tolerated failures (excuses) of one run, or of a series of runs. */
 export class Excuses {
   readonly #counts: Record<string, number> = {};
 
-  /** The counts by name. The returned object reflects later updates. */
+  /** The number of tolerated failures, by name. The returned object reflects later updates. */
   get counts(): ExcuseCounts {
     return this.#counts;
   }

@@ -1,8 +1,8 @@
 /**
- * The ending of some schedules: all hosts but one are lost permanently during writes. The survivor restarts with
- * `--force-new-cluster`, and the others join it as new members. Writes that it does not know to be committed are lost,
- * even if other members acknowledged them, but those that it acknowledged itself are not. Clients restart from the
- * surviving state, and the lost writes are removed from the history.
+ * The last phase of some schedules: all hosts but one are lost permanently during writes. The survivor restarts with
+ * `--force-new-cluster`, and the others join it as new members. Writes that the survivor does not know to be committed are lost,
+ * even if other members acknowledged them. Writes that it acknowledged itself are not lost. Clients restart from the surviving
+ * state, and the lost writes are removed from the history.
  */
 import type { Clients } from "./clients.ts";
 import { forgetRevisions } from "./forget-revisions.ts";
@@ -23,7 +23,7 @@ export interface ForcedStartParts {
   readonly history: History;
   readonly v2: V2Simulation;
   readonly readAll: CallSpec;
-  /** Waits until a condition holds, and returns whether it does. */
+  /** Waits until a condition holds or a timeout passes, and returns whether the condition holds. */
   holds(condition: () => boolean): Promise<boolean>;
   pass(ms: number): Promise<void>;
   /** Rewinds the watchers that are past `revision`, so that they resume at `revision + 1`. */
@@ -114,7 +114,7 @@ export class ForcedStart {
   }
 }
 
-/** A put without options, to be given a key and a value. */
+/** A template for a put step without a lease. Callers fill in the key and the value. */
 export const plainPut: PutSpec = {
   kind: "put",
   key: "",

@@ -2,7 +2,7 @@
 import type { AnyCall, History, Told, WatchLog } from "./history.ts";
 import type { CrashKind } from "./simulated-host.ts";
 
-/** The last process run of the host from whose data the cluster was forcibly restarted. */
+/** Identifies the last process run of the surviving host before its restart with `--force-new-cluster`. */
 export interface LastLife {
   readonly host: number;
   readonly life: number;
@@ -10,10 +10,13 @@ export interface LastLife {
   readonly how: CrashKind;
 }
 
-/** The time after a write's response by which its commit index is durable, even across a power cut. */
+/** Time after a write's response within which its commit index becomes durable, even across a power cut. */
 const knownAfterMs = 1_000;
 
-/** Returns whether a write that a member acknowledged must survive its forced restart, because it had time to persist the commit. */
+/**
+ * Returns whether a write must survive `--force-new-cluster`: the survivor's last process acknowledged it, and had time to persist
+ * the commit index.
+ */
 export function mustSurvive(
   { host, life, returnedMs }: { readonly host: number; readonly life: number; readonly returnedMs: number },
   last: LastLife,

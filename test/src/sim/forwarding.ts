@@ -1,4 +1,7 @@
-/** Proxies that override some methods of a member's ports. The other methods are bound to the target, so its private fields work. */
+/**
+ * Creates `Proxy` objects that override some methods of a member's ports. The other methods are bound to the target, so that its
+ * private fields work.
+ */
 import type { Disk, DiskFile, MemberPorts } from "@etcd-ts/server";
 
 /** Returns an object that forwards everything to `target`, except the overridden members. */

@@ -115,7 +115,7 @@ export interface WatchLog {
 /** All calls and watches of a schedule. */
 export interface History {
   readonly calls: AnyCall[];
-  /** A watch on all keys from the first revision. The other checks rely on its log. */
+  /** The log of the observer, a watch on all keys from the first revision. The other checks rely on this log. */
   readonly observer: WatchLog;
   readonly watches: WatchLog[];
   /** Prefix of the keys of a client whose calls are not recorded. A revision that changes only such keys needs no matching call. */

@@ -2,9 +2,12 @@
 import { LeaseGrantRequest } from "@etcd-ts/proto";
 import type { OperatedServer, Site, Surroundings } from "./journal-operator-server.ts";
 
-/** The time after the last fault from which a ready server must be able to commit a write: two election timeouts plus a few ticks. */
+/** Time after the last fault from which a ready server must be able to commit a write: two election timeouts plus a few ticks. */
 export const writableAfterMs = 2_500;
-/** The time after the last fault by which an unrenewed lease must be gone: failover, lease extension, the TTL and a margin. */
+/**
+ * Time after the last fault by which an unrenewed lease must have expired. It covers a failover, the lease extension, the TTL and
+ * a margin.
+ */
 export const expiredAfterMs = 7_000;
 const ttl = 2;
 const renewEveryMs = 500;
@@ -33,7 +36,7 @@ export class OperatorChecks {
     return this.#servers.filter(({ site, isServing, isStray }) => site === this.#production && isServing && !isStray);
   }
 
-  /** Writes a new key through a server. The result shows whether the write has been acknowledged. */
+  /** Starts a write of a new key through a server. Returns an object whose `isDone` becomes true when the write is acknowledged. */
   write(server: OperatedServer): { isDone: boolean } {
     const key = `key-${String(++this.#keyCount).padStart(4, "0")}`;
     const isProduction = this.#serving.includes(server);
@@ -45,7 +48,7 @@ export class OperatorChecks {
     return result;
   }
 
-  /** Grants a lease that is renewed on time, and keeps renewing it through followers while there are any. */
+  /** Grants a lease and keeps renewing it on time, through followers if there are any. */
   holdLease(): void {
     this.#grant((id) => {
       this.#renewed = id;
@@ -59,7 +62,7 @@ export class OperatorChecks {
     });
   }
 
-  /** Grants a lease that nobody renews, unless the previous one has yet to be checked. */
+  /** Grants a lease that nobody renews, so that it must expire. Does nothing while the previous such lease has not been checked yet. */
   abandonLease(): void {
     if (this.#abandoned !== undefined) return;
     this.#grant((id) => {
@@ -67,7 +70,7 @@ export class OperatorChecks {
     });
   }
 
-  /** Checks that production's journal has not been stopped, and that the regularly renewed lease has not expired. */
+  /** Checks that the production journal has not been stopped, and that the regularly renewed lease has not expired. */
   checkSafety(): void {
     const { complain } = this.#around;
     const reason = this.#production.journal.tables.head?.stopReason;
@@ -99,7 +102,7 @@ export class OperatorChecks {
     return ready.length;
   }
 
-  /** Returns production's servers that complete a linearizable read, which is the check of `/readyz`. */
+  /** Returns the production servers that complete a linearizable read, which is what `/readyz` checks. */
   async ready(): Promise<OperatedServer[]> {
     const ready = new Set<OperatedServer>();
     for (const server of this.#serving) server.member!.linearizableRead((error) => !error && ready.add(server));
@@ -107,7 +110,7 @@ export class OperatorChecks {
     return this.#serving.filter((server) => ready.has(server));
   }
 
-  /** Runs the simulation for this much simulated time. */
+  /** Runs the simulation for `ms` of simulated time. */
   pass(ms: number): Promise<void> {
     const { world } = this.#around;
     return world.runUntil(world.clock.nowMs() + ms);

@@ -1,4 +1,7 @@
-/** The databases and servers of the journal's operator model: real members on fakes, which can be copied, killed and misdirected. */
+/**
+ * The databases and servers of the journal's operator model. The servers are real members on fake I/O, and can be copied, killed
+ * or pointed at the wrong database.
+ */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member, MemberOptions } from "@etcd-ts/server";
@@ -31,7 +34,10 @@ const allKeys = RangeRequest.create({
 });
 const textOf = (bytes: Uint8Array) => new TextDecoder().decode(bytes);
 
-/** The time after connecting from which a server must survive the start of its copy: two election timeouts, plus its registration. */
+/**
+ * Time after connecting from which a server must keep running if a copy of it starts. It is two election timeouts, plus time to
+ * register.
+ */
 const establishedAfterMs = 2 * baseOptions.electionMs + 100;
 
 const strayExit: Excuse = { name: "exit of a copied or misdirected server", errorClass: JournalError };
@@ -41,7 +47,7 @@ const outageExit: Excuse = {
   errorClass: JournalError,
   message: /^cannot open the journal.*the database is down/,
 };
-/** When two processes start with the same ID at about the same time, neither can determine which is the original. */
+/** A tolerated exit: when two processes start with the same ID at about the same time, neither can determine which is the original. */
 const tieExit: Excuse = {
   name: "exit of an original that started together with its copy",
   errorClass: JournalError,
@@ -51,7 +57,7 @@ const tieExit: Excuse = {
 /** A deliberate defect of every server, which the model must report. */
 export interface JournalMutation extends ProcessMutation {
   readonly options?: Partial<MemberOptions>;
-  /** Returns the methods to replace in one process's database port. */
+  /** Returns the methods to override in the `JournalDatabase` of one process. */
   database?(database: JournalDatabase): Partial<JournalDatabase>;
 }
 
@@ -86,7 +92,7 @@ export class Site {
 /** A machine with a data directory, and the server process on it. */
 export class OperatedServer {
   readonly name: string;
-  /** The site that the server's URL leads to. It can change under a running process, as with DNS or a pooler. */
+  /** The site that the server's database URL points to. It can change while the process runs, as with DNS or a connection pooler. */
   site: Site;
   canAppend = true;
   /** Whether the server is a clone, or has been directed to another site since its last wipe. Such a server may exit. */
@@ -114,7 +120,7 @@ export class OperatedServer {
     return this.member?.serving === true;
   }
 
-  /** The keys that clients have written, as this server's store has them. */
+  /** The client keys that are in this server's store. */
   get keys(): string[] {
     const result = this.member?.store.range(allKeys);
     return typeof result === "object" && "kvs" in result
@@ -122,7 +128,7 @@ export class OperatedServer {
       : [];
   }
 
-  /** Starts a process, in place of the running one. */
+  /** Starts a new server process, after killing the running one, if any. */
   start(initialClusterState: "new" | "existing" = "existing"): void {
     this.kill();
     const { world, random, mutation, complain } = this.#around;
@@ -186,7 +192,7 @@ export class OperatedServer {
     this.member?.propose("put", request, (error) => error === undefined && done());
   }
 
-  /** Returns the errors with which the process may exit now. */
+  /** Returns the errors with which the process may exit in its current state, without the exit counting as a violation. */
   #excuses(): Excuse[] {
     if (this.isStray) return [strayExit];
 
@@ -197,7 +203,7 @@ export class OperatedServer {
     return excuses;
   }
 
-  /** Returns a port that sends each operation to the current site. */
+  /** Returns a `JournalDatabase` that sends each operation to the site that the server's URL currently points to. */
   #connect(clock: ProcessClock): JournalDatabase {
     const portOf = (site: Site) =>
       site.journal.connect({

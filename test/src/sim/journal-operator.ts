@@ -127,7 +127,7 @@ class Schedule {
     this.#record(`production is ${kind.replace("UntilMs", "")} for ${forMs} ms`, forMs);
   }
 
-  /** Replaces production's database while the servers keep running, without losing data. */
+  /** Replaces the production database while the servers keep running, without losing data. */
   async #swap(): Promise<void> {
     const { journal } = this.#production;
     const [how, origin] = this.#pick([
@@ -136,7 +136,8 @@ class Schedule {
       ["a synchronous standby", { timeline: journal.origin.timeline + 1 }],
     ] as const);
     this.#record(`swap production's database for ${how}`);
-    // Give an earlier physical clone a new identity: after this swap it would look like a former primary, a documented limitation.
+    // Give an earlier physical clone a new identity, because after this swap it would look like a former primary. That is a documented
+    // limitation.
     if (how !== "a loaded dump") await this.#disown(journal.origin.tables);
     journal.origin = { ...journal.origin, ...origin };
   }
@@ -147,7 +148,10 @@ class Schedule {
     for (const server of this.#servers) if (server.isStray) await server.replaceDirectory();
   }
 
-  /** Runs a clone of the database and of a server as staging, then perhaps points that server at production by mistake. */
+  /**
+   * Clones the production database and one server as a staging environment. Then, at random, points the staging server at the
+   * production database by mistake.
+   */
   async #clone(source: OperatedServer): Promise<void> {
     const spare = this.#spare;
     const staging = this.#staging;
@@ -218,7 +222,10 @@ class Schedule {
       this.#violations.push("a server is not ready after the repair");
   }
 
-  /** Rewinds production to before an acknowledged write. Its servers must stop; after a physical rewind, so must the journal. */
+  /**
+   * Rewinds the production database to before an acknowledged write. Its servers must then exit. After a physical rewind, the
+   * journal must also be marked as stopped.
+   */
   async #rewind(): Promise<void> {
     const { journal } = this.#production;
     const tables = structuredClone(journal.tables);

@@ -1,6 +1,7 @@
 /**
  * The database of a schedule that runs on a journal in place of Raft, and its faults: slow, lost and late statements, lost
- * responses and hints, and servers that are cut off. Some schedules end with a failover that loses the journal's tail.
+ * responses, lost hints (notifications of new entries), and servers that are cut off. Some schedules end with a failover that
+ * loses the journal's last entries.
  */
 
 import { PutRequest } from "@etcd-ts/proto";
@@ -44,7 +45,7 @@ export interface JournalSimulationParts {
   complain(text: string): void;
 }
 
-/** Starts members on one fake database, and injects the faults that take the place of peer network faults. */
+/** Starts journal members on one fake database. It injects database faults where a Raft schedule would have peer network faults. */
 export class JournalSimulation {
   readonly #parts: JournalSimulationParts;
   readonly #random: SeededRandom;
@@ -69,18 +70,19 @@ export class JournalSimulation {
     return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs: 0, onFatal });
   }
 
-  /** Returns the errors with which a member may exit now. */
+  /** Returns the errors with which a member may exit in its current state, without the exit counting as a violation. */
   excuses(life: Life): Excuse[] {
     const excuses = life.member === undefined ? [unreachable] : [];
     return this.#hasLostTail ? [...excuses, lostTail] : excuses;
   }
 
-  /** Runs a step that behaves differently on a journal. Returns false for all other steps. */
+  /** Runs a step if it behaves differently on a journal than on Raft, and returns true. Returns false for all other steps. */
   do({ what, host: index }: Step): boolean {
     const { world, hosts } = this.#parts;
     if (what.kind === "place" || what.kind === "damage") hosts()[index]!.wipe();
     else if (what.kind === "partition") {
-      // If the partition has two sides that are cut in both directions, the database is down for everybody.
+      // Cut each link's source host off from the database. So a partition that cuts both directions between two sides takes the
+      // database down for all hosts.
       for (const [from] of what.links) this.#cutUntilMs.set(from, world.clock.nowMs() + what.forMs);
     } else if (what.kind === "weather") {
       this.#weather = what.weather;
@@ -97,8 +99,8 @@ export class JournalSimulation {
   }
 
   /**
-   * Rolls the database back to before an acknowledged write, while the server that acknowledged it is frozen or restarts, and
-   * lets the others write over the lost entries. In the end no server may serve.
+   * Rolls the database back to before an acknowledged write, while the server that acknowledged it is frozen or restarting. Then
+   * lets the other servers overwrite the lost entries. In the end, every server must have stopped serving.
    */
   async loseTail(): Promise<void> {
     const { world, hosts, complain } = this.#parts;
@@ -145,7 +147,7 @@ export class JournalSimulation {
         life.clock.setTimer(afterMs, () => reject(new JournalUnavailableError("the connection was lost")));
       };
       if (this.#isLost(index)) {
-        // The statement may still arrive, even after its retry.
+        // A statement that the server considers lost may still reach the database, even after the server has retried it.
         if (this.#random.below(2) === 0)
           clock.setTimer(this.#random.below(silenceMs), () => void this.#late(operation, life));
         return fail();
@@ -158,7 +160,10 @@ export class JournalSimulation {
     });
   }
 
-  /** Runs a delayed statement, unless its process has died. A dead process's statement would look like a duplicate server's heartbeat. */
+  /**
+   * Runs a delayed SQL statement, unless its process has died. A dead process's statement would look like a duplicate server's
+   * heartbeat.
+   */
   #late(operation: () => unknown, life: Life): void {
     if (!life.clock.dead) operation();
   }

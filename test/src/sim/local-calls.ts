@@ -46,7 +46,7 @@ export class LocalCalls {
     this.#streams.set(path, handler);
   }
 
-  /** Calls a unary method, as `root` or another user; `done` runs at most once. */
+  /** Calls a unary method as `user`, by default root. `done` is called at most once. */
   call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,

@@ -119,7 +119,7 @@ async function fail(options: PlanOptions, { report, thread, print }: Failure): P
   print(
     `repeat with: npm run suite -- sim --seed ${seed} --seconds ${seconds} --hosts ${hosts}${journal === true ? " --journal" : ""}${witness === true ? " --witness" : ""}`,
   );
-  // A stuck schedule would take the full timeout again on every rerun.
+  // Do not shrink a schedule that hangs, because every rerun would take the full timeout again.
   if (report.isStuck) return 1;
   const isFailing = async (plan: Plan) => (await thread.run({ plan })).complaints.length > 0;
   const short = await shrink(createPlan(options), isFailing, shrinkRunsMax);

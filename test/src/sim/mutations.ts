@@ -35,7 +35,7 @@ export interface NamedMutation extends Mutation {
   readonly hosts: number;
 }
 
-/** A mutation, the seed of a schedule that detects it, and the complaint that it must cause. */
+/** A deliberate bug, the seed of a schedule that detects it, and the violation that it must cause. */
 export interface PinnedMutation extends NamedMutation {
   readonly seed: number;
   readonly complaint: RegExp;
@@ -47,7 +47,7 @@ const timeToLivePath = "/etcdserverpb.Lease/LeaseTimeToLive";
 const watchPath = "/etcdserverpb.Watch/Watch";
 const consistentIndex = Uint8Array.from("consistent_index", (letter) => letter.charCodeAt(0));
 
-/** All mutations, each of which the checks must detect. */
+/** All deliberate bugs (mutations), each of which the checks must detect. */
 export const mutations: readonly PinnedMutation[] = [
   {
     name: "the log is never synced",
@@ -276,7 +276,7 @@ export const mutations: readonly PinnedMutation[] = [
   },
 ];
 
-/** A mutation that makes a member loop forever within one event. It is not part of `mutations`. */
+/** A deliberate bug that makes a member loop forever within one event. It is not part of `mutations`. */
 export const endless: NamedMutation = {
   name: "a member has no end of work",
   hosts: 1,
@@ -309,7 +309,7 @@ function losing(backend: Backend): Backend["put"] {
   };
 }
 
-/** Drops half of the changes to users, different ones on each member. */
+/** A deliberate bug: returns a `put` that drops half of the changes to users, different ones on each member. */
 function losingUsers(backend: Backend, random: Random): Backend["put"] {
   return (bucket, key, value) => {
     if (bucket !== buckets.authUsers || random.uint64() % 2n === 0n) backend.put(bucket, key, value);

@@ -40,7 +40,7 @@ interface NetworkedProcess {
   readonly log: Logger;
 }
 
-/** The network endpoint of one run of a member. */
+/** The network endpoint of one member process, from its start to its exit. */
 interface Station {
   readonly index: number;
   readonly life: NetworkedProcess;
@@ -110,7 +110,7 @@ export class Network {
     return { ask: (url, request) => this.#ask({ index, life }, Network.indexOf(url), request) };
   }
 
-  /** Connects a process run to the network. */
+  /** Connects one run of a host's process to the network, and returns its peer transport. */
   open(index: number, life: NetworkedProcess, identity: PeerIdentity): PeerNetwork {
     const sinceMs = this.#world.clock.nowMs();
     const indexes = new Map<bigint, number>();
@@ -150,7 +150,7 @@ export class Network {
 
   #carry(from: Station, to: number, message: Message): void {
     const target = this.#reach(from, to);
-    // A message for a host's former member is rejected by its current member, and lost.
+    // Drop a message that is addressed to the host's former member, because its current member would reject it.
     if (target !== undefined && target.identity.memberId !== message.to) return;
     if (target === undefined) {
       if (this.#random.below(4) === 0) this.#later(from.life, () => from.receiver?.onUnreachable(message.to));
@@ -270,7 +270,7 @@ export class Network {
   }
 }
 
-/** Adds the address of a sender that the target does not know yet. */
+/** Records the sender's address in `target`, unless `target` already has an address for that member. */
 function meet(target: Station, { identity, index }: Station): void {
   if (!target.indexes.has(identity.memberId)) target.indexes.set(identity.memberId, index);
 }

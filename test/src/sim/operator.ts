@@ -33,7 +33,7 @@ export interface OperatorParts {
 export class Operator {
   readonly #parts: OperatorParts;
   #asked = 0;
-  /** Members that have certainly been removed. A list that still names one is stale. */
+  /** IDs of the members that are known to be removed. A member list that still contains one of them is stale. */
   readonly #removed = new Set<bigint>();
   /** The host whose membership is being changed. */
   #current: number | undefined;
@@ -52,8 +52,8 @@ export class Operator {
   }
 
   /**
-   * Changes a host's membership, removing any existing one first. Does nothing while another job runs, or for the only
-   * member.
+   * Starts a job that removes the host's member, if it has one, and adds a new member if `placing.stays` is set. Does nothing
+   * while another job runs, or if the host is the only member.
    */
   place(index: number, placing: Placing): void {
     const hasOthers = this.#parts.hosts.some(({ wanted }, other) => wanted && other !== index);
@@ -64,7 +64,7 @@ export class Operator {
     });
   }
 
-  /** Corrupts a host's data and checks whether it starts. Then replaces its drives and its membership in any case. */
+  /** Corrupts a host's data and checks whether it starts. Then replaces its drives and its member, whether or not it started. */
   damage(index: number, placing: Placing): void {
     const { world, hosts } = this.#parts;
     if (this.busy || hosts.filter(({ wanted }) => wanted).length < 3 || !hosts[index]!.wanted) return;
@@ -103,7 +103,10 @@ export class Operator {
     }
   }
 
-  /** Adds a host's member. A serializable MemberList is enough to confirm the addition, as there may be no quorum until it starts. */
+  /**
+   * Adds a host's member to the cluster. A serializable MemberList confirms the addition, because the cluster may have no quorum
+   * until the new member starts.
+   */
   async #add(index: number, isLearner: boolean): Promise<void> {
     for (;;) {
       const request = { peerUrls: [Network.urlOf(index)], isLearner };

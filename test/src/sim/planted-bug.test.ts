@@ -1,6 +1,7 @@
 /**
- * Plants a bug in each phase of a member's life, and checks that every simulation reports it. An `AssertionError` is reported on creation.
- * A `TypeError` is not, so planting one also shows that no excuse or `catch` in the simulation swallows the error.
+ * Plants a bug in each phase of a member's lifecycle, and checks that every simulation reports it. An `AssertionError` is reported
+ * as soon as it is created. A `TypeError` is reported only if it propagates, so planting one also shows that no excuse or `catch`
+ * in the simulation swallows the error.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,9 +29,9 @@ interface Run {
 
 interface TestedWorld {
   readonly name: string;
-  /** The phases that occur in this world. */
+  /** The lifecycle phases that a member goes through in this simulation. */
   readonly phases: readonly Phase[];
-  /** For each phase that seed 1 does not reach, a seed that does. */
+  /** For each phase that seed 1 does not reach, the seed to use instead. */
   readonly pins?: Partial<Record<Phase, number>>;
   complaintsOf(run: Run): Promise<readonly (string | undefined)[]>;
 }
@@ -54,7 +55,7 @@ const triggers: Record<Phase, Step["what"] | undefined> = {
   shutdown: { kind: "crash", how: "stop", downMs: 0 },
 };
 
-/** Returns a short schedule of writes, with the trigger in the middle. */
+/** Returns a short schedule of writes, with the step `trigger` in the middle. */
 function planWith(trigger: Step["what"] | undefined, options: Omit<PlanOptions, "seconds">): Plan {
   const plan = createPlan({ seconds: 4, ...options });
   const steps: Step[] = Array.from({ length: 16 }, (_, number) => ({
@@ -106,7 +107,7 @@ const worlds: readonly TestedWorld[] = [
     name: "the journal simulation",
     phases: [...basics, ...joining, "request", "snapshot install", "full disk", "shutdown"],
     pins: { serving: 2, joining: 2, "catch-up": 2, "snapshot install": 2, "full disk": 2 },
-    // Double the seed, because odd seeds would add a long failover.
+    // Double the seed to make it even, because odd seeds would add a long database failover.
     complaintsOf: ({ seed, phase, mutation }) =>
       complaintsOfPlan(planFor(phase, { seed: 2 * seed, journal: true }), mutation),
   },
@@ -171,7 +172,8 @@ const worlds: readonly TestedWorld[] = [
 
 for (const world of worlds) {
   for (const phase of world.phases) {
-    // If the planted bug did not fire, the pinned seed is stale. If it fired but was not reported, the test fails at once.
+    // Returns false if the planted bug did not fire, which means that the pinned seed is stale. If the bug fired but was not reported,
+    // the test fails at once.
     const shows = async (seed: number) => {
       for (const errorClass of [AssertionError, TypeError]) {
         const mutation = plantBug(phase, errorClass);

@@ -1,7 +1,4 @@
-/**
- * Throws one error inside a member, in a chosen phase of its lifecycle, to show that a simulated world does not excuse
- * or swallow it.
- */
+/** Throws one error inside a member, in a chosen phase of its lifecycle, to show that a simulation does not excuse or swallow the error. */
 import type { Backend, Disk, Logger, Member } from "@etcd-ts/server";
 import { forwarding } from "./forwarding.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
@@ -24,7 +21,7 @@ export type Phase =
 /** The message of the planted error, in the form that V8 gives a `TypeError`. */
 export const plantedMessage = "plantedBug is not a function";
 
-/** A mutation that throws once, in the first member that reaches the phase. */
+/** A deliberate bug that throws an error once, in the first member that reaches the chosen lifecycle phase. */
 export interface PlantedBug extends ProcessMutation {
   hasFired(): boolean;
 }
@@ -102,7 +99,7 @@ function plantInBackend(backend: Backend, reach: Reach): Backend {
   const commit = backend.commit.bind(backend);
   backend.commit = () =>
     commit().catch((error) => {
-      // The planted error wraps an ENOSPC error, which by itself would be excused.
+      // The error that `reach` throws wraps the ENOSPC error. The simulation tolerates a plain ENOSPC error, but must report this one.
       if (String(error).includes("ENOSPC")) reach("full disk", error);
       throw error;
     });
@@ -126,7 +123,7 @@ function plantInMember(member: Member, { reach, hasData, start }: Planting): voi
   });
 }
 
-/** Makes a method of an object call `run` first. */
+/** Patches the method `name` of `target`, so that it calls `run` first. */
 function runBefore<Name extends string>(
   target: Record<NoInfer<Name>, (...args: never[]) => unknown>,
   name: Name,

@@ -1,11 +1,11 @@
 /**
- * The clock of one simulated process, based on the simulation's global clock. Its timers die with the process. While it
- * is paused (SIGSTOP, a host stall) time continues, and all due timers run when it resumes.
+ * The clock of one simulated process, based on the simulation's global clock. Its timers are dropped when the process ends. While
+ * the process is paused (SIGSTOP, a host stall), time continues, and all due timers run when it resumes.
  */
 import type { Clock, Timer } from "@etcd-ts/server";
 import { type FakeClock, PowerCutError } from "@etcd-ts/server/testing";
 
-/** A `Clock` that ends with its process. */
+/** The `Clock` of one simulated process. Its timers stop firing when the process ends. */
 export class ProcessClock implements Clock {
   readonly #world: FakeClock;
   readonly #onPowerCut: () => void;
@@ -15,7 +15,7 @@ export class ProcessClock implements Clock {
   #resumeCount = 0;
   /** The time at which the process's current blocking call returns, if it is in one. */
   #blockedUntilMs: number | undefined;
-  /** Calls that came due while the process was paused or blocked. */
+  /** Callbacks that became due while the process was paused or blocked. */
   #held: (() => void)[] = [];
 
   /** `onPowerCut` is called when the process accesses a disk that has lost power. */
@@ -28,7 +28,7 @@ export class ProcessClock implements Clock {
     return this.#dead;
   }
 
-  /** How often the process has resumed after a pause. */
+  /** The number of times that the process has resumed after a pause. */
   get resumeCount(): number {
     return this.#resumeCount;
   }

@@ -1,17 +1,17 @@
 /**
- * The liveness signal of a simulation thread: memory shared with its supervisor, which shows the schedule's progress
- * without needing either event loop. If the beats stop, the thread is stuck in an endless event.
+ * The liveness signal of a simulation thread. It is memory shared with the supervising thread, and shows the schedule's progress
+ * without needing either thread's event loop. If the beats stop, the thread is stuck in an event that never ends.
  */
 
 /** The index of each 64-bit field in the shared memory. */
 const fields = { beats: 0, nowMs: 1 } as const;
 
-/** A view of the shared memory, for the thread or its supervisor. */
+/** Reads and writes a simulation thread's progress counters in shared memory. The thread and its supervisor each have an instance. */
 export class Pulse {
   readonly memory: SharedArrayBuffer;
   readonly #numbers: Float64Array;
 
-  /** Pass another pulse's `memory` to share it. By default, new memory is allocated. */
+  /** Creates a pulse. To share another pulse's state, pass its `memory`; by default, new memory is allocated. */
   constructor(memory = new SharedArrayBuffer(Object.keys(fields).length * Float64Array.BYTES_PER_ELEMENT)) {
     this.memory = memory;
     this.#numbers = new Float64Array(memory);
@@ -23,12 +23,12 @@ export class Pulse {
     this.#numbers[fields.nowMs] = nowMs;
   }
 
-  /** The number of beats since the memory was created. */
+  /** The number of progress signals (calls of `beat`) since the shared memory was created. */
   get beats(): number {
     return this.#numbers[fields.beats]!;
   }
 
-  /** The simulated time of the last beat. */
+  /** The simulated time at the last call of `beat`. */
   get nowMs(): number {
     return this.#numbers[fields.nowMs]!;
   }

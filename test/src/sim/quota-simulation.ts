@@ -83,7 +83,7 @@ class QuotaSimulation {
     snapshots: 0,
     lives: 0,
   };
-  /** The state that was first seen at each log index. */
+  /** Map from log index to the quota state of the first member that was checked at that index. */
   readonly #states = new Map<number, string>();
   readonly #checkedIndexes = new WeakMap<Member, number>();
 
@@ -143,7 +143,7 @@ class QuotaSimulation {
     this.#outcome.lives = this.#hosts.reduce((sum, host) => sum + host.lives, 0);
   }
 
-  /** Waits until all members serve at the same index, at which `#check` has compared them. */
+  /** Waits until all members are serving and have the same applied index, so that `#check` has compared their state at that index. */
   async #converge(): Promise<void> {
     for (let waitedMs = 0; waitedMs < recoveryMs; waitedMs += 100) {
       await this.#pass(100);

@@ -4,7 +4,7 @@ import type { Member, MemberPorts, PeerNetwork, PeerReceiver } from "@etcd-ts/se
 import { forwardTypes } from "@etcd-ts/server/testing";
 import { forwarding } from "./forwarding.ts";
 
-/** Observes a message that is sent or received, and may inject others. */
+/** Hooks that observe each Raft message that a member sends or receives, and may inject other messages. */
 interface Interference {
   sending?(message: Message, receive: (message: Message) => void): void;
   receiving?(message: Message, send: (message: Message) => void): void;
@@ -36,7 +36,7 @@ export function withNetwork(ports: MemberPorts, { sending, receiving }: Interfer
   };
 }
 
-/** A leader that counts entries as acknowledged once it has sent them, and so responds before they are committed. */
+/** A deliberate bug: the leader counts entries as acknowledged as soon as it has sent them, and so responds before they are committed. */
 export const acknowledgedBySending: Interference = {
   sending: (message, receive) => {
     const { type, to, from, index, entries } = message;
@@ -46,7 +46,7 @@ export const acknowledgedBySending: Interference = {
   },
 };
 
-/** A member that grants every vote request, as if it had lost its persisted vote. */
+/** A deliberate bug: the member grants every vote request, as if it had lost its persisted vote. */
 export const votingForAll: Interference = {
   receiving: (message, send) => {
     const { type, to, from } = message;
@@ -56,7 +56,10 @@ export const votingForAll: Interference = {
   },
 };
 
-/** Makes a member resend its pending proposals as soon as it learns of a new leader, although the originals may still commit. */
+/**
+ * A deliberate bug that makes a member resend its pending proposals as soon as it learns of a new leader, although the originals
+ * may still commit.
+ */
 export function repeatWithoutProof({ log, events }: Member): void {
   const { replicatedLog } = log;
   const propose = replicatedLog.propose.bind(replicatedLog);
@@ -72,7 +75,7 @@ export function repeatWithoutProof({ log, events }: Member): void {
   });
 }
 
-/** Returns a defect in which the leader treats every forwarded proposal as part of a new session, and so detects no duplicates. */
+/** Returns a deliberate bug in which the leader treats every forwarded proposal as part of a new session, and so detects no duplicates. */
 export function forgettingForwards(): Interference {
   let session = 0n;
   return {
@@ -82,7 +85,7 @@ export function forgettingForwards(): Interference {
   };
 }
 
-/** Returns a defect in which the leader appends proposals that were forwarded to it in an earlier term. */
+/** Returns a deliberate bug in which the leader appends proposals that were forwarded to it in an earlier term. */
 export function ignoringForwardTerms(): Interference {
   let ledTerm = 0;
   return {

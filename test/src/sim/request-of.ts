@@ -1,4 +1,7 @@
-/** Converts a step into its request and method. Steps specify revisions relative to the last one seen. */
+/**
+ * Converts a schedule step into a request and its RPC method. Steps specify revisions relative to the latest revision that a
+ * client has seen.
+ */
 import {
   CompactionRequest,
   HashKVRequest,
@@ -18,7 +21,7 @@ import type { CallSpec } from "./step.ts";
 export type Request = { [Kind in CallKind]: { kind: Kind; request: CallTypes[Kind][0] } }[CallKind];
 
 const { KV, Lease, Maintenance } = services;
-/** The method of each kind of call. */
+/** The gRPC method for each kind of call. */
 export const methods: { [Kind in CallKind]: MethodInfo<CallTypes[Kind][0], CallTypes[Kind][1]> } = {
   range: KV.Range,
   put: KV.Put,
@@ -40,11 +43,11 @@ const farAhead = 100_000;
 export interface Seen {
   /** The highest revision that any client has seen. */
   readonly latest: number;
-  /** The highest revision that the observer has received. Compactions stay below it. */
+  /** The highest revision that the observer (the watch on all keys) has received. Compactions stay below this revision. */
   readonly observed: number;
 }
 
-/** Builds the request of a step. */
+/** Builds the v3 request that a schedule step specifies. */
 export function requestOf(spec: Exclude<CallSpec, { kind: "defragment" }>, { latest, observed }: Seen): Request {
   switch (spec.kind) {
     case "range":

@@ -12,7 +12,7 @@ export interface SeedRange {
   readonly journal?: boolean;
   /** Whether the cluster has a witness. */
   readonly witness?: boolean;
-  /** Name of the mutation to run with. */
+  /** The name of a deliberate bug (mutation) to inject. */
   readonly mutation?: string;
 }
 

@@ -21,7 +21,7 @@ test("clusters of 1 to 7 members keep their guarantees through crashes, power cu
 
 test("--force-new-cluster loses only entries that the surviving member cannot know to be committed", async () => {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
-  // Schedules that end in a forced start have no users and roles, because those would be lost too.
+  // Omit the authentication steps, because `--force-new-cluster` could lose users and roles too.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));
   const forcedStart = { survivor: 1, how: "kill", cutMs: 1500, lastMs: 1 } as const;
   const { outcome, complaints } = await runPlan({ ...plan, steps: steps.slice(0, 30), forcedStart });

@@ -23,11 +23,11 @@ import { WatchClient } from "./watch-client.ts";
 import { WitnessSimulation } from "./witness-simulation.ts";
 import { World } from "./world.ts";
 
-/** Longest time a healed member may need to serve again. */
+/** Maximum time that a member may take to serve again after all faults are healed. */
 const recoveryMs = 20_000;
-/** Longest time an operator may need for one change in a healed cluster. */
+/** Maximum time that the operator may take for one membership change once all faults are healed. */
 const placingMs = 60_000;
-/** Longest time from the loss of half of the members to the next write, with a witness. */
+/** Maximum time from the loss of half of the members to the next committed write, in a cluster with a witness. */
 const failoverMs = 5_000;
 /** The largest TTL for which a lease must have expired by the end of the schedule. */
 export const shortTtlSeconds = 8;
@@ -58,7 +58,7 @@ export interface Outcome {
   readonly lives: number;
 }
 
-/** Settings with which a schedule may be run. */
+/** Optional settings and dependencies for one run of a schedule. */
 export interface SimulationParts {
   /** A deliberate bug to inject into the members. */
   readonly mutation?: Mutation | undefined;
@@ -167,12 +167,15 @@ class Simulation {
     if (this.#plan.forcedStart !== undefined) await this.#forceStart(this.#plan.forcedStart);
   }
 
-  /** Once the leader reports the witness as released, cuts the power of half of the hosts. The others must then commit a write. */
+  /**
+   * Waits until the leader reports the witness as released, then cuts the power of half of the hosts. The other half must commit a
+   * write.
+   */
   async #loseHalf(witness: WitnessSimulation): Promise<void> {
     const hosts = this.#hosts;
     // A requested removal of the witness may still be in flight, so check for it again after waiting.
     const isRemoved = () => hosts.some(({ life }) => life?.member?.cluster.witness?.setting === undefined);
-    // Members that serve may still be electing a leader, which takes seconds without pre-vote.
+    // Wait for a leader first: members can be serving while an election is still running, which takes seconds without pre-vote.
     await this.#holds(() => hosts.some(({ life }) => life?.member?.isLeader === true), recoveryMs);
     await this.#pass(1_000);
     if (hosts.length % 2 === 1) return;
@@ -200,7 +203,10 @@ class Simulation {
     }
   }
 
-  /** Stops the watches, then makes the journal lose entries. This is not recorded, because the history checks assume no loss. */
+  /**
+   * Stops the watches, then makes the journal lose acknowledged entries. This phase is not recorded in the history, because the
+   * history checks assume that nothing is lost.
+   */
   async #loseTail(journal: JournalSimulation): Promise<void> {
     for (const { client } of this.#watches.splice(0)) client.drop();
     await journal.loseTail();
@@ -236,7 +242,10 @@ class Simulation {
     await this.#readEverything();
   }
 
-  /** Finishes the operator's job, and adds every host that is not a member, because the watchers on each host must be able to catch up. */
+  /**
+   * Waits for the operator's current job to finish, then adds every host that is not a member, because the watchers on each host
+   * must be able to catch up.
+   */
   async #placeEverybody(): Promise<void> {
     for (const [index, host] of this.#hosts.entries()) {
       if (!(await this.#holds(() => !this.#operator.busy, placingMs))) break;
@@ -254,7 +263,8 @@ class Simulation {
     await this.#pass(1000);
     this.#v2.dumpEverything(true);
     this.#auth.compare();
-    // A write may have committed just now, and journal servers that poll apply it at different times.
+    // Give the observer time to catch up: a write may have committed just now, and journal servers that poll apply it at different
+    // times.
     const { latest } = this.#clients;
     if (this.#clients.observed < latest && !(await this.#holds(() => this.#clients.observed >= latest, 1000))) {
       this.#complain(`the observer was told up to ${this.#clients.observed}, but ${latest} was seen`);
@@ -269,7 +279,7 @@ class Simulation {
     return this.#hosts.every((host) => host.life?.serving === true);
   }
 
-  /** Waits until the condition holds; returns false when the time is up. */
+  /** Advances the clock until the condition holds, and returns true. Returns false if it does not hold within `patienceMs`. */
   async #holds(condition: () => boolean, patienceMs: number): Promise<boolean> {
     for (let waitedMs = 0; waitedMs < patienceMs; waitedMs += 100) {
       if (condition()) return true;
@@ -278,7 +288,7 @@ class Simulation {
     return false;
   }
 
-  /** Returns the number of leases on the members that must still expire. */
+  /** Counts the leases with a TTL of at most `shortTtlSeconds`, summed over all members. These leases must still expire. */
   #shortLeases(): number {
     const lessors = this.#hosts.flatMap(({ life }) => life?.member?.lessor ?? []);
     const isShort = (lessor: Member["lessor"], id: bigint) =>

@@ -29,7 +29,7 @@ import type { World } from "./world.ts";
 /** How a process ends: a power cut, a kill, or a graceful shutdown. */
 export type CrashKind = "power" | "kill" | "stop";
 
-/** A deliberate bug in a member, which the checks must detect. It is applied again for each process run. */
+/** A deliberate bug in a member, which the checks must detect. It is injected again each time the host's process starts. */
 export interface Mutation {
   /** Replaces the member's ports; `store` is the disk of its backend. */
   ports?(ports: MemberPorts, store: MemoryDisk): MemberPorts;
@@ -51,7 +51,7 @@ export interface SimulatedHostParts {
   readonly mutation?: Mutation | undefined;
   /** The journal that the member runs on, or undefined if it uses Raft. */
   readonly journal?: HostJournal | undefined;
-  /** Called when a process run has begun to serve. */
+  /** Called each time the host's process has started and begun to serve clients. */
   onServing(life: Life): void;
   onEnd(life: Life): void;
   /** Called when the host's member has been removed from the cluster. */
@@ -60,13 +60,13 @@ export interface SimulatedHostParts {
   onComplaint(text: string): void;
 }
 
-/** Starts members on a journal, and lists their expected failures. */
+/** The journal that a simulated host uses in place of Raft. It starts the host's member, and lists the failures that are expected of it. */
 export interface HostJournal {
   start(
     host: { readonly index: number; readonly life: Life; onFatal(error: Error): void },
     member: { readonly ports: MemberPorts; readonly options: MemberOptions },
   ): Promise<Member>;
-  /** Returns the errors with which a member may exit now. */
+  /** Returns the errors with which a member may exit in its current state, without the exit counting as a violation. */
   excuses(life: Life): readonly Excuse[];
 }
 
@@ -85,10 +85,10 @@ export interface Life {
   troubled: boolean;
 }
 
-/** Simulated users authenticate with certificates, so passwords are not needed. */
+/** A stub for password hashing. Simulated users authenticate with certificates, so passwords are not needed. */
 const noPasswords = { hash: async () => "", matches: async () => false };
 const restartMs = 250;
-/** How long it takes to corrupt a disk. */
+/** Time for which the host stays down while its disk is corrupted. */
 const damageMs = 10;
 
 const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
@@ -142,7 +142,7 @@ export class SimulatedHost {
     return this.#options !== undefined;
   }
 
-  /** Starts the process, and retries after transient failures. */
+  /** Starts the host's process, and retries after transient failures. */
   start(): void {
     const options = this.#options;
     if (this.#life !== undefined || options === undefined) return;
@@ -165,7 +165,7 @@ export class SimulatedHost {
     );
   }
 
-  /** Ends the process in the given way and starts it again later. */
+  /** Ends the process in the given way, and starts it again after `downMs`. */
   crash(how: CrashKind, downMs: number): void {
     const life = this.#life;
     this.#downUntilMs = Math.max(this.#downUntilMs, this.#parts.world.clock.nowMs() + downMs);
@@ -180,7 +180,7 @@ export class SimulatedHost {
     this.crash(how, 0);
   }
 
-  /** Drops the host's membership, and gives it new drives. */
+  /** Kills the host's process, forgets its member settings, and gives it empty drives. */
   retire(): void {
     this.#options = undefined;
     if (this.#life !== undefined) this.#end(this.#life, "kill");

@@ -1,7 +1,7 @@
 /**
- * A supervised thread that runs schedules one after the other. A member that loops without advancing simulated time
- * would block its thread forever, so a thread whose pulse stops is terminated and its schedule fails. The next schedule
- * gets a new thread.
+ * A supervised thread that runs schedules one after the other. A member that loops without advancing simulated time would block
+ * its thread forever, so a thread that stops signalling progress (`Pulse`) is terminated, and its schedule fails. The next
+ * schedule gets a new thread.
  */
 
 import { setFlagsFromString } from "node:v8";
@@ -11,7 +11,7 @@ import type { ExcuseCounts } from "./excuses.ts";
 import { Pulse } from "./pulse.ts";
 import type { Plan } from "./step.ts";
 
-/** A schedule to run, given as a seed or a plan. `mutation` is the name of an entry of `mutations`, or of `endless`. */
+/** A schedule to run, given as a seed or a plan. `mutation` names a deliberate bug to inject, from `mutations` or `endless`. */
 export interface Job {
   readonly plan: PlanOptions | Plan;
   readonly mutation?: string;
@@ -26,7 +26,7 @@ export interface Report {
   readonly excused: ExcuseCounts;
   /** Whether one of the schedule's events never ended, so that a rerun would hang just as long. */
   readonly isStuck: boolean;
-  /** The hash of everything that clients saw, or an empty string unless the job is `detailed`. */
+  /** The hash of everything that clients saw if the job is `detailed`, and otherwise an empty string. */
   readonly hash: string;
   readonly calls: number;
   readonly answered: number;
@@ -39,7 +39,7 @@ export interface WorkerInput {
   readonly memory: SharedArrayBuffer;
 }
 
-/** Seconds without an event before a thread counts as hung. It allows for an overloaded machine. */
+/** Default number of seconds without an event before a thread counts as hung. It is long enough for an overloaded machine. */
 const usualPatienceSeconds = 60;
 const lookMs = 1000;
 
@@ -94,12 +94,16 @@ export class SimulationThread {
     const workerData: WorkerInput = { memory: this.#pulse.memory };
     return new Worker(new URL("./simulation-worker.js", import.meta.url), {
       workerData,
-      // Most of a schedule's memory is garbage when it ends, so rarer collections copy less.
+      // A large young generation makes garbage collections rarer. They then copy less, because most of a schedule's memory is garbage
+      // when it ends.
       resourceLimits: { maxYoungGenerationSizeMb: 192 },
     });
   }
 
-  /** Calls `onSilence` if the pulse stops. Counts polls instead of seconds, so that a paused process is not mistaken for a hung thread. */
+  /**
+   * Calls `onSilence` if the worker stops signalling progress. Counts polls instead of seconds, so that a paused process is not
+   * mistaken for a hung thread.
+   */
   #watch(onSilence: () => void): NodeJS.Timeout {
     let seen = this.#pulse.beats;
     let silent = 0;

@@ -15,7 +15,8 @@ parentPort!.on("message", (job: Job) => {
 });
 
 async function run({ plan, mutation: name, detailed = false }: Job): Promise<Report> {
-  // Stack traces help when a failed schedule is repeated. Otherwise they would make thousands of expected errors slow.
+  // Capture stack traces only when a failed schedule is rerun for debugging. In other runs they would slow down thousands of expected
+  // errors.
   Error.stackTraceLimit = detailed ? stackTraceLimit : 0;
   const mutation = [...mutations, endless].find((each) => each.name === name);
   if (name !== undefined && mutation === undefined) throw new Error(`there is no mutation by the name ${name}`);

@@ -41,7 +41,7 @@ export interface PutSpec {
   readonly ignoreLease: boolean;
 }
 
-/** A delete of a key or interval. */
+/** A request that deletes one key or a key range. */
 export interface DeleteSpec extends Span {
   readonly kind: "delete";
   readonly prevKv: boolean;
@@ -64,7 +64,7 @@ export interface TxnSpec {
   readonly failure: readonly (PutSpec | DeleteSpec | RangeSpec | TxnSpec)[];
 }
 
-/** A request of a v3 client. */
+/** A schedule step that sends a request as a v3 client. */
 export type CallSpec =
   | RangeSpec
   | PutSpec
@@ -80,12 +80,15 @@ export type CallSpec =
 /** A watch, which resumes from its last revision after each crash. */
 export interface WatchSpec extends Span {
   readonly kind: "watch";
-  /** The start revision, as a distance back from the newest revision seen. Negative is in the future, and undefined means from now on. */
+  /**
+   * The start revision, as the number of revisions before the newest one that clients have seen. A negative value is in the
+   * future, and undefined starts the watch at the next change.
+   */
   readonly back?: number | undefined;
   readonly prevKv: boolean;
   readonly filters: readonly FilterType[];
   readonly progressNotify: boolean;
-  /** The client pauses after one in this many responses; 0 means that it never pauses. */
+  /** The client pauses after one in every `slow` responses; 0 means that it never pauses. */
   readonly slow: number;
 }
 
@@ -99,7 +102,7 @@ export type FaultSpec =
   | { readonly kind: "jump"; readonly byMs: number }
   /** Replaces the host's drives and removes its member. With `stays`, the host rejoins as a new member. */
   | { readonly kind: "place"; readonly stays: boolean; readonly asLearner: boolean }
-  /** Flips a bit of the host's stored data, then replaces its drives and membership as `place` does. */
+  /** Flips a bit of the host's stored data, then replaces its drives and its member, as the `place` fault does. */
   | { readonly kind: "damage"; readonly asLearner: boolean }
   | { readonly kind: "moveLeader"; readonly to: number }
   /** Cuts the given directed links between hosts. */
@@ -112,7 +115,7 @@ export type WitnessSpec =
   | { readonly kind: "witnessWeather"; readonly lossShare: number; readonly delayMs: number; readonly forMs: number }
   | { readonly kind: "witnessSet" | "witnessRemove" };
 
-/** A request for progress on every open watch. */
+/** A step that requests a progress notification on every open watch. */
 export interface ProgressSpec {
   readonly kind: "progress";
 }
@@ -120,7 +123,7 @@ export interface ProgressSpec {
 /** One step of a schedule, and its time. */
 export interface Step {
   readonly atMs: number;
-  /** The position in the original schedule, which identifies the step after minimization. */
+  /** The step's position in the original schedule, which still identifies it after the schedule is minimized. */
   readonly number: number;
   /** The index of the host that the step acts on. */
   readonly host: number;
@@ -131,13 +134,13 @@ export interface Step {
 export interface ForcedStartPlan {
   readonly survivor: number;
   readonly how: CrashKind;
-  /** The duration of the partition; 0 means that the survivor stays connected. */
+  /** Time for which the survivor is partitioned before the other hosts are lost; 0 means that it stays connected. */
   readonly cutMs: number;
   /** The time between sending the last writes and the loss of the other hosts. */
   readonly lastMs: number;
 }
 
-/** A schedule: the cluster and the steps. */
+/** A simulation schedule: the cluster's settings, and the steps to run. */
 export interface Plan {
   readonly seed: number;
   readonly hosts: number;
@@ -145,7 +148,7 @@ export interface Plan {
   readonly bootstrapMembers: number;
   readonly durationMs: number;
   readonly snapshotCount: number;
-  /** Whether members shorten the wait for their first election. */
+  /** Whether members shorten the wait for their first election (`--initial-election-tick-advance`). */
   readonly tickAdvance: boolean;
   /** Whether members use pre-vote, which is off by default in 3.4. */
   readonly preVote: boolean;
@@ -155,7 +158,7 @@ export interface Plan {
   readonly journal?: boolean;
   /** Whether the cluster has a witness. */
   readonly witness?: boolean;
-  /** Whether the schedule ends before the graceful restart of all members, and so without a forced start. */
+  /** Whether the schedule skips its last phases: the graceful restart of all members, and any restart with `--force-new-cluster`. */
   readonly endsEarly?: boolean;
   /** Which release's v2 API the members serve. */
   readonly v2Dialect: V2Dialect;

@@ -1,7 +1,8 @@
 /**
- * Checks that v2 watches report every matching change once and in order: a long poll the first one from `waitIndex` on, and a stream
- * all of them. As in etcd, a stream reports the removal of the watched node twice. Refreshes are never reported. Hidden keys appear only
- * in past events. A watch from a past index gets one event, even as a stream, or an error if the index is too old.
+ * Checks that v2 watches report every matching change once and in order. A long poll reports the first change at or after
+ * `waitIndex`, and a stream reports all changes. As in etcd, a stream reports the removal of the watched node twice. Refreshes are
+ * never reported. Hidden keys appear only in past events. A watch from a past index gets one event, even if it is a stream, or an
+ * error if the index is too old.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";
@@ -12,7 +13,7 @@ import { isBelow } from "./v2-model.ts";
 /** Maximum number of events in a member's v2 history. */
 const historyMax = 1000;
 
-/** Facts from other checks that watches are compared with. */
+/** The results of other checks, against which the v2 watch events are checked. */
 export interface WatchCheckParts {
   readonly log: V2Log;
   /** The paths that each removal deleted, by event index. */
@@ -27,7 +28,10 @@ export function checkV2Watches(history: V2History, parts: WatchCheckParts): stri
   );
 }
 
-/** Returns the last sampled v2 index of each process run, keyed by `host/life`. Its watchers must have received all events up to it. */
+/**
+ * Returns the last sampled v2 index of each process run, keyed by `host/life`. The watchers of that process must have received all
+ * events up to that index.
+ */
 function reachedBy({ samples }: V2History): Map<string, number> {
   const reached = new Map<string, number>();
   for (const { host, life, index } of samples) reached.set(`${host}/${life}`, index);
@@ -82,7 +86,8 @@ class WatchCheck {
   #isPast({ action, node, prevNode }: V2EventJson, isFirst: boolean): boolean {
     const { key, recursive } = this.#watch;
     const changed = node!.key!;
-    // 2.3 finds a recursive watch's own key only in the first event that it looks at.
+    // In the 2.3 dialect, a recursive watch matches a change of the watched key itself only if it is the first event that the watch
+    // examines.
     if (changed === key && (isFirst || !recursive || this.#parts.dialect !== "2.3")) return true;
     if (recursive && isBelow(changed, key)) return true;
     const isGone = (action === "delete" || action === "expire") && prevNode?.dir === true;
@@ -121,7 +126,7 @@ class WatchCheck {
     const goesOn = stream && !isPast;
     const wanted = goesOn ? expected : expected.slice(0, 1);
     const indexes = told.map(({ event }) => event.node?.modifiedIndex ?? 0);
-    // The server may end a response: for a watcher that fell behind, and for all watchers when it installs a snapshot.
+    // The server may end a response early: for a watcher that fell behind, and for all watchers when it installs a snapshot.
     const mayBeShort = ended && (goesOn || indexes.length === 0);
     const isRight =
       indexes.every((index, i) => index === wanted[i]) && (mayBeShort || indexes.length === wanted.length);

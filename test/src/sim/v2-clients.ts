@@ -25,10 +25,13 @@ const methods = {
   read: "GET",
 } as const;
 const flag = (is: boolean) => (is ? "true" : undefined);
-/** Maximum number of pending writes. If more committed at once, they could overflow a member's event history before it is dumped. */
+/**
+ * Maximum number of pending writes. If more than this committed at once, they could overflow a member's event history before it is
+ * dumped.
+ */
 const pendingMax = 600;
 const pendingMs = 10_000;
-/** The signal of a request that is never cancelled. */
+/** An abort signal that never fires, for requests that are never cancelled. */
 const never = new AbortController().signal;
 
 /** Sends the v2 requests of all simulated clients, and records them. */
@@ -49,7 +52,7 @@ export class V2Clients {
     this.ask({ method: methods[spec.what], key: spec.key, form: this.#formOf(spec) }, target);
   }
 
-  /** Sends many writes at once. */
+  /** Sends up to `count` writes at once, limited so that at most `pendingMax` recent requests are pending. */
   flood(count: number, target: V2Target): void {
     const sinceMs = this.#world.clock.nowMs() - pendingMs;
     const pending = this.#history.calls.filter(({ index, calledMs }) => index === undefined && calledMs > sinceMs);
@@ -147,7 +150,7 @@ export class V2Clients {
   }
 }
 
-/** Parses a response body that is one JSON document; undefined otherwise. */
+/** Parses a response body. Returns undefined unless the body is a single JSON document. */
 export function readJson(body: HttpResponse["body"]): V2EventJson | V2ErrorJson | undefined {
   if (typeof body !== "string") return undefined;
   try {

@@ -1,6 +1,6 @@
 /**
- * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them.
- * Simulated requests thus take the same path through forms, checks, log and tree as real ones.
+ * The v2 API of a simulated member: the route that its HTTP listener would call, and requests as clients send them. Simulated
+ * requests thus take the same path as real ones, through form parsing, validation, the Raft log and the v2 tree.
  */
 import {
   type Clock,
@@ -27,7 +27,7 @@ export interface V2DoorParts {
 /** The parameters of a request. Undefined ones are not sent. */
 export type V2Form = Readonly<Record<string, string | undefined>>;
 
-/** A request on a key. */
+/** A v2 request for one key, as a client sends it. */
 export interface V2Asked {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /** The key's path, with a leading `/`. */

@@ -1,6 +1,6 @@
 /**
- * Removes from the v2 history the indexes lost by `--force-new-cluster`. The survivor's tree first diverges where it removed
- * the other members, because their removal is an event of the tree too.
+ * Removes from the v2 history the indexes that `--force-new-cluster` has lost. The survivor's tree first diverges from the old
+ * cluster's at the index at which it removed the other members, because a member removal is a v2 event too.
  */
 import { isBefore, type LastLife, mustSurvive, replace } from "./forget-revisions.ts";
 import { show } from "./model/answers.ts";
@@ -9,7 +9,10 @@ import { withoutTtl } from "./v2-log.ts";
 
 const ofMembers = "/0/";
 
-/** Removes all that follows the last surviving index; `now` is the survivor's tree. Returns violations for wrongly lost writes. */
+/**
+ * Removes from the history everything after the last index that survived `--force-new-cluster`. `now` is the survivor's tree.
+ * Returns violations for lost writes that should have survived.
+ */
 export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): string[] {
   const index = survivingIndex(
     history.dumps.filter((dump) => isBefore(dump, last)),
@@ -33,7 +36,7 @@ export function forgetIndexes(history: V2History, last: LastLife, now: V2Dump): 
   return complaints;
 }
 
-/** Returns the last index at which the old cluster's trees match the survivor's. */
+/** Returns the last v2 index up to which the events in the old cluster's dumps match those in the survivor's dump, `now`. */
 function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   const before = new Map<number, string>();
   for (const { events } of dumps) {
@@ -42,7 +45,7 @@ function survivingIndex(dumps: readonly V2Dump[], now: V2Dump): number {
   let index = Math.max(0, now.index - now.events.length);
   for (const event of now.events) {
     const known = before.get(index + 1);
-    // A membership event that no sample of the old cluster contains comes from the forced start.
+    // A membership event that is in no sample of the old cluster was created by `--force-new-cluster`.
     const isNew = known === undefined && event.node?.key?.startsWith(ofMembers) === true;
     if (isNew || (known !== undefined && known !== show(withoutTtl(event)))) break;
     index++;

@@ -5,7 +5,7 @@
  */
 import type { V2Asked } from "./v2-door.ts";
 
-/** A node as responses show it. */
+/** The JSON form of a v2 node, as it appears in responses. */
 export interface V2NodeJson {
   readonly key?: string;
   readonly value?: string;
@@ -17,16 +17,16 @@ export interface V2NodeJson {
   readonly createdIndex?: number;
 }
 
-/** An event as responses, watches and stored histories show it. */
+/** The JSON form of a v2 event, as it appears in responses, watches and the stored event history. */
 export interface V2EventJson {
   readonly action: string;
   readonly node?: V2NodeJson;
   readonly prevNode?: V2NodeJson;
-  /** Whether a TTL was refreshed; in stored histories only. */
+  /** Whether the event is a TTL refresh. It is set only in a member's stored event history. */
   readonly refresh?: boolean;
 }
 
-/** An error as responses show it. */
+/** The JSON body of a v2 error response. */
 export interface V2ErrorJson {
   readonly errorCode: number;
   readonly message: string;
@@ -34,7 +34,7 @@ export interface V2ErrorJson {
   readonly index: number;
 }
 
-/** One request other than a watch. */
+/** One recorded v2 request other than a watch, with its response, if any. */
 export interface V2Call {
   readonly step: number;
   readonly host: number;
@@ -91,7 +91,7 @@ export interface V2Sample {
   readonly offsetMs: number;
 }
 
-/** A stored node, as in etcd's snapshots. */
+/** The JSON form of a v2 node in etcd's snapshots. */
 export interface V2StoredNode {
   readonly Path: string;
   readonly CreatedIndex: number;
@@ -110,20 +110,23 @@ export interface V2Dump {
   /** Whether the cluster was free of faults at the time of the dump. */
   readonly calm: boolean;
   readonly index: number;
-  /** The sampled tree; undefined if that state was later lost. */
+  /** The root of the sampled tree; undefined if that state was later lost by `--force-new-cluster`. */
   readonly root: V2StoredNode | undefined;
   readonly events: readonly V2EventJson[];
 }
 
 /** All v2 requests, watches and samples of a schedule. */
 export interface V2History {
-  /** Milliseconds since 1970 when the schedule began. */
+  /** The time at which the schedule began, in milliseconds since the Unix epoch. */
   readonly beginMs: number;
   readonly dialect: string;
   readonly calls: V2Call[];
   readonly watches: V2WatchLog[];
   readonly samples: V2Sample[];
   readonly dumps: V2Dump[];
-  /** Whether the cluster runs on a journal. Writes then bypass the leader, so only those that it serves prove that it is running. */
+  /**
+   * Whether the cluster runs on a journal. Writes then bypass the leader, so only the writes that the leader itself serves prove
+   * that it is running.
+   */
   readonly isOnJournal?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * The event of every index of the v2 tree, merged from the histories of all members, which must agree on each. It also
- * records when each index was first observed.
+ * Merges the v2 event histories of all members into one log with an event for every index. The members must agree on each event.
+ * It also records when each index was first observed.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts";
@@ -18,14 +18,17 @@ interface Sighting {
 /** The events of the v2 tree by index, and the time at which clients first observed each index. */
 export class V2Log {
   readonly complaints: string[] = [];
-  /** Events on client keys by index, without the namespace. Undefined marks an event on the members' own records. */
+  /**
+   * Map from v2 index to the event on a client key, without the namespace prefix. The value is undefined for an event on the
+   * membership records.
+   */
   readonly events = new Map<number, V2EventJson | undefined>();
-  /** The newest index that is known. */
+  /** The highest v2 index that is known. */
   readonly last: number;
   readonly #observations: readonly Sighting[];
   /** The highest v2 index seen up to and including the observation at the same position in `#observations`. */
   readonly #highest: number[] = [];
-  /** For each index, the first observation of it or a later one. */
+  /** For each v2 index, the first observation of that index or a later one. */
   readonly #known: Sighting[] = [];
 
   constructor(history: V2History) {
@@ -50,7 +53,7 @@ export class V2Log {
     return this.#known[index] ?? { at: Number.POSITIVE_INFINITY, ms: Number.POSITIVE_INFINITY };
   }
 
-  /** Returns the highest index observed before `at`. */
+  /** Returns the highest v2 index that a client observed before the sequence number `at`. */
   knownBefore(at: number): number {
     let low = 0;
     let high = this.#observations.length;
@@ -96,7 +99,7 @@ function sightingsOf({ calls, watches, samples, dumps }: V2History): Sighting[] 
   return all;
 }
 
-/** Removes the remaining TTL, which depends on which member reports it, and when. */
+/** Returns a copy of an event without the remaining TTLs, which depend on which member reports the event, and when. */
 export function withoutTtl(event: V2EventJson): V2EventJson {
   const { node, prevNode, ...rest } = event;
   return {
@@ -128,7 +131,7 @@ function ofClients(event: V2EventJson): V2EventJson | undefined {
   return withoutTtl(bare);
 }
 
-/** Returns whether a call goes through the log, as all do except non-quorum reads. */
+/** Returns whether a call goes through the Raft log. All calls do, except reads without `quorum=true`. */
 export function isLogged({ asked: { method, form } }: V2Call): boolean {
   return method !== "GET" || form["quorum"] === "true";
 }

@@ -62,7 +62,7 @@ export class V2Model {
     const modified = node!.modifiedIndex ?? 0;
     const { dir = false, value = "", expiration = "", createdIndex: created = 0 } = node!;
     const isUpdate = action === "update" || action === "compareAndSwap";
-    // A directory's own index stays when its TTL changes; only the event reports the index of the change.
+    // A directory keeps its `modifiedIndex` when its TTL changes; only the event reports the index of the change.
     const kept = isUpdate && dir ? (this.nodes.get(key)?.modified ?? modified) : modified;
     if (!isUpdate && prevNode === undefined) this.#makeParents(key, modified);
     this.nodes.set(key, { dir, value, created, modified: kept, expiration });
@@ -150,7 +150,7 @@ export class V2Model {
     return { action, node, prevNode: this.#shown(key, before) };
   }
 
-  /** Returns the error for the first path component that is missing or is not a directory. */
+  /** Returns the v2 error for the first path component that is missing or is not a directory, or undefined if `key` exists. */
   #missing(key: string): { code: number; cause: string } | undefined {
     let at = "/";
     for (const name of key.split("/").filter((part) => part !== "")) {

@@ -19,12 +19,12 @@ export function applying(change: (request: Request, store: Store, life: Life) =>
   };
 }
 
-/** A bug: nodes expire by each member's own wall clock. */
+/** A deliberate bug that makes v2 nodes expire by each member's own wall clock, instead of the leader's. */
 export const endsByOwnCalendar = applying((request, _store, life) =>
   request.method === syncMethod ? { ...request, time: BigInt(life.clock.wallMs()) * nanosPerMs } : request,
 );
 
-/** Returns a bug in which nodes expire `byMs` late once the member has restarted. */
+/** Returns a deliberate bug in which v2 nodes expire `byMs` late once the member has restarted. */
 export function endsShifted(byMs: number) {
   return applying((request, _store, { number }) => {
     if (request.method !== syncMethod || number === 1) return request;
@@ -32,32 +32,32 @@ export function endsShifted(byMs: number) {
   });
 }
 
-/** A bug: nodes expire one second early. */
+/** A deliberate bug that makes v2 nodes expire one second early. */
 export const endsEarly = applying((request) =>
   request.method === syncMethod ? { ...request, time: request.time + 1000n * nanosPerMs } : request,
 );
 
-/** A bug: a refresh notifies watchers like any other write. */
+/** A deliberate bug that makes a v2 TTL refresh notify watchers like any other write. */
 export const renewalsNotify = applying((request, store) => {
   if (request.refresh !== true) return request;
   return { ...request, refresh: false, val: store.peek(request.path)?.value ?? request.val };
 });
 
-/** A bug: a `prevIndex` comparison matches any index. */
+/** A deliberate bug that makes a `prevIndex` comparison match any index. */
 export const comparesNoIndex = applying((request, store) =>
   request.prevIndex > 0
     ? { ...request, prevIndex: store.peek(request.path)?.modifiedIndex ?? request.prevIndex }
     : request,
 );
 
-/** A bug: a restarted member's history lacks an event. */
+/** A deliberate bug: after a restart, a watch from a past index skips one event, as if the member's history had lost it. */
 export function losesAnEvent({ v2 }: Member, { number }: Life): void {
   if (number === 1) return;
   const watch = v2.watch.bind(v2);
   v2.watch = (options) => watch({ ...options, sinceIndex: options.sinceIndex === 0 ? 0 : options.sinceIndex + 1 });
 }
 
-/** A bug: a member loses its last event when it starts, so its index goes back. */
+/** A deliberate bug: a member loses its last v2 event when it starts, so its v2 index decreases. */
 export function forgetsLastIndex(ports: MemberPorts, store: MemoryDisk): MemberPorts {
   const bucket = store.bucket(buckets.v2);
   const keys: { key: Uint8Array; index: number }[] = [];
@@ -71,7 +71,7 @@ export function forgetsLastIndex(ports: MemberPorts, store: MemoryDisk): MemberP
   return ports;
 }
 
-/** A bug: a compare-and-swap succeeds as soon as the member's local tree matches, before the commit. */
+/** Wraps a route with a deliberate bug: a compare-and-swap succeeds as soon as the member's local tree matches, before the commit. */
 export function swapsBeforeCommit(route: HttpRoute): HttpRoute {
   return async (request) => {
     const text = decoder.decode(request.body);
@@ -102,12 +102,12 @@ function swapped({
   return { ...present, headers: { ...present.headers, "X-Etcd-Index": String(index) }, body };
 }
 
-/** A bug: a quorum read is served from the member's local tree. */
+/** Wraps a route with a deliberate bug: a quorum read is served from the member's local tree. */
 export function readsLocally(route: HttpRoute): HttpRoute {
   return (request) => route({ ...request, query: request.query.replace("quorum=true", "quorum=false") });
 }
 
-/** A bug: a stream loses every tenth event. */
+/** Wraps a route with a deliberate bug: each streaming watch loses every tenth event. */
 export function losesOfStreams(route: HttpRoute): HttpRoute {
   return async (request) => {
     const response = (await route(request))!;

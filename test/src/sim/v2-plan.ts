@@ -8,7 +8,7 @@ const ttls = [1, 1, 2, 2, 3, 4, 6, 90];
 const meanGapsMs = [80, 150, 300, 600];
 const compares: V2Compare[] = ["seenValue", "seenIndex", "seenBoth", "wrongValue", "wrongIndex"];
 
-/** One step with the v2 API. */
+/** A schedule step that uses the v2 API. */
 export type V2Spec = V2CallSpec | V2WatchSpec | V2FloodSpec;
 
 /** Generates the v2 steps and their times. Some schedules have none. */

@@ -12,7 +12,7 @@ import { endProblem, type V2Times } from "./v2-times.ts";
 const expireAction = "expire";
 /** Go's zero time, which stored trees use for a node without a TTL. */
 const noTime = "0001-01-01T00:00:00Z";
-/** The error code that leaves the outcome of a request unknown. */
+/** The v2 error code (Raft internal error) after which a request may or may not have taken effect. */
 const unknownOutcome = 300;
 
 /** The recorded history, and the event log derived from it. */
@@ -22,7 +22,7 @@ export interface ReplayParts {
   readonly times: V2Times;
 }
 
-/** Replays the log on the model, and compares every response with it. */
+/** Replays the v2 event log on the model, and compares every response with the model. */
 export class V2Replay {
   readonly complaints: string[] = [];
   /** The paths that each removal deleted, by event index. */

@@ -15,7 +15,7 @@ import type { World } from "./world.ts";
 const sampleEveryMs = 100;
 /** The number of v2 indexes between two dumps of a member's event history. A history holds 1,000 events, so none is missed. */
 const dumpEveryIndexes = 300;
-/** How long a node may outlive its TTL in a healthy cluster. */
+/** Maximum time for which a v2 node may outlive its TTL in a healthy cluster. */
 const overdueMs = 2_000;
 const decoder = new TextDecoder();
 
@@ -94,7 +94,10 @@ export class V2Simulation {
     for (const index of this.#parts.hosts.keys()) this.#keep(this.#dump(index, calm));
   }
 
-  /** After `--force-new-cluster`, removes from the history what the survivor lacks. Returns violations for wrongly lost writes. */
+  /**
+   * After `--force-new-cluster`, removes from the recorded history the changes that the survivor does not have. Returns violations
+   * for lost writes that should have survived.
+   */
   forget(last: LastLife): string[] {
     const now = this.#dump(last.host, false);
     return now === undefined ? [] : forgetIndexes(this.history, last, now);
@@ -119,7 +122,7 @@ export class V2Simulation {
     return count;
   }
 
-  /** Takes a sample of every member. */
+  /** Records a `V2Sample` of every running member's state. */
   sample(): void {
     const { world, hosts } = this.#parts;
     const at = world.nextSequence();

@@ -1,9 +1,15 @@
-/** Steps of the v2 API: plain data, as in step.ts. Values and indexes to compare with are known only when a step runs. */
+/**
+ * The schedule steps that use the v2 API. They are plain data, as in step.ts. The values and indexes to compare with are known
+ * only when a step runs.
+ */
 
-/** The condition of a request: the client's last seen state of the key, or a state that never existed. */
+/**
+ * The compare condition of a v2 request: none, the key's value or index as the client last saw it, or a value or index that never
+ * existed.
+ */
 export type V2Compare = "none" | "seenValue" | "seenIndex" | "seenBoth" | "wrongValue" | "wrongIndex";
 
-/** A request on a key. */
+/** A schedule step that sends a v2 request for one key. */
 export interface V2CallSpec {
   readonly kind: "v2";
   readonly what: "set" | "create" | "createInOrder" | "update" | "delete" | "read";

@@ -12,12 +12,12 @@ function asked(form: Readonly<Record<string, string>>): V2Call {
 
 const made = (expiration?: string) => ({ action: "create", node: { key: "/d", ...(expiration && { expiration }) } });
 
-test("endProblem() rejects a request with a TTL as the creator of a node that never expires", () => {
+test("endProblem() reports a node without an expiration if its request had a TTL, and accepts it otherwise", () => {
   assert.match(endProblem(made(), { author: asked({ ttl: "4" }), knownMs: 50 })!, /no end/);
   assert.equal(endProblem(made(), { author: asked({}), knownMs: 50 }), undefined);
 });
 
-test("endProblem() accepts a request as the creator of an expiring node only if its TTL matches the expiration", () => {
+test("endProblem() accepts a node's expiration only if it matches the TTL of the request that created the node", () => {
   const ends = made("2020-01-01T00:00:04Z");
   assert.match(endProblem(ends, { author: asked({}), knownMs: 50 })!, /asked for no end/);
   assert.match(endProblem(ends, { author: asked({ ttl: "2" }), knownMs: 50 })!, /asked for between/);

@@ -1,11 +1,11 @@
 /**
- * Checks that v2 nodes expire neither early nor late. The member that receives a request computes the expiration from
- * its own wall clock. The leader proposes the expiry through the log, based on its wall clock. Therefore:
+ * Checks that v2 nodes expire neither early nor late. The member that receives a request computes the expiration from its own wall
+ * clock. The leader proposes the expiry through the log, based on the leader's wall clock. Therefore:
  *
- * - a node's expiration is its member's wall-clock time plus the requested TTL;
+ * - a node's expiration is the receiving member's wall-clock time plus the requested TTL;
  * - no node expires before some wall clock has reached that time;
- * - once a leader has led for an election timeout past the expiration, and could commit in that time, no request that
- *   goes through the log finds the node.
+ * - once a leader has led for an election timeout past the expiration, and could commit in that time, no request that goes through
+ *   the log finds the node.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
@@ -14,9 +14,9 @@ import type { V2Model } from "./v2-model.ts";
 
 /** The tolerance in time comparisons, because samples of wall clocks are rounded to whole milliseconds. */
 const roundingMs = 2;
-/** How long a leader may take to propose an expiry that is due: half an election timeout. */
+/** Maximum time that a leader may take to propose an expiry that is due: half an election timeout. */
 const proposeMs = 500;
-/** How long a node may outlive its expiration in a healthy cluster. */
+/** Maximum time for which a v2 node may outlive its expiration in a healthy cluster. */
 const overdueMs = 2_000;
 
 /** A period in which the samples show the same leader with the same clock offset. */
@@ -26,7 +26,7 @@ interface Reign {
   readonly offsetMs: number;
   readonly fromMs: number;
   toMs: number;
-  /** The writes and quorum reads that were sent and completed within the period, in the order in which they were sent. */
+  /** The writes and quorum reads that were sent and completed within this period of leadership, in the order in which they were sent. */
   readonly calls: V2Call[];
 }
 
@@ -37,9 +37,12 @@ export class V2Times {
   readonly #reigns: Reign[] = [];
   readonly #reignOf = new Map<V2Call, Reign>();
   readonly #samples: readonly V2Sample[];
-  /** Maps a key and its expiration to the time at which they were first observed. For a slow write, that is after the expiration. */
+  /**
+   * Map from a key and its expiration to the time at which that pair was first observed. For a slow write, this time can be after
+   * the expiration.
+   */
   readonly #givenMs = new Map<string, number>();
-  /** The samples at which some wall clock was further ahead than before. */
+  /** The samples that set a new maximum for how far any host's wall clock is ahead. */
   readonly #ahead: { readonly ms: number; readonly offsetMs: number }[] = [];
 
   constructor(history: V2History) {
@@ -88,7 +91,7 @@ export class V2Times {
     }
   }
 
-  /** Checks that no tree of an idle cluster has expired nodes. */
+  /** Checks that no tree that was dumped while the cluster was free of faults contains an expired node. */
   checkQuiet({ dumps }: V2History): void {
     for (const { calm, host, ms, root } of dumps) {
       if (!calm || root === undefined) continue;
@@ -108,7 +111,8 @@ export class V2Times {
 
   #collectReigns(): void {
     for (const { host, life, term, resumeCount, offsetMs, ms } of this.#leaders()) {
-      // A paused leader cannot propose an expiry, and on resuming may append forwarded writes first. So its deadline starts again.
+      // A paused leader cannot propose an expiry, and on resuming may append forwarded writes first. So `resumeCount` is part of the
+      // key, and the leader's deadline for the expiry restarts after each pause.
       const key = `${host}/${life}/${term}/${resumeCount}/${offsetMs}`;
       const last = this.#reigns.at(-1);
       if (last?.key === key) last.toMs = ms;
@@ -138,7 +142,10 @@ export class V2Times {
     }
   }
 
-  /** Returns the start of the last call that completed well before `call`. Earlier proposals must precede `call` in the log. */
+  /**
+   * Returns the start time of the last call that completed well before `call` was sent. Any expiry that was due before that time
+   * must precede `call` in the log.
+   */
   #provenMs({ calls }: Reign, call: V2Call): number {
     let provenMs = Number.NEGATIVE_INFINITY;
     for (const other of calls) {
@@ -158,7 +165,10 @@ interface Told {
   readonly knownMs: number;
 }
 
-/** Returns why the expiration of an event's node differs from the requested one; undefined if it matches. */
+/**
+ * Compares the expiration of an event's node with the TTL that its request specified. Returns a description of the mismatch, or
+ * undefined if they match.
+ */
 export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): string | undefined {
   const { form, method } = author.asked;
   const end = node?.expiration;
@@ -168,7 +178,7 @@ export function endProblem({ node }: V2EventJson, { author, knownMs }: Told): st
   const takenMs = Date.parse(end) - Number(form["ttl"]) * 1000;
   const elapsedMs = Math.min(author.returnedMs, knownMs) - author.calledMs;
   const latestMs = author.calledWallMs + elapsedMs;
-  // The wall clock may have jumped while the request was in flight.
+  // `jumpMs` is how far the wall clock jumped while the request was in flight. After a jump, the expiration cannot be checked.
   const jumpMs = Math.abs(author.returnedWallMs - author.calledWallMs - (author.returnedMs - author.calledMs));
   const isInTime = takenMs >= author.calledWallMs - roundingMs && takenMs <= latestMs + roundingMs;
   if (jumpMs > roundingMs || isInTime) return undefined;

@@ -15,7 +15,7 @@ import type { World } from "./world.ts";
 const retryMs = 30;
 const decoder = new TextDecoder();
 
-/** Settings and dependencies of a client that watches. */
+/** Settings and dependencies of a simulated v2 watch client. */
 export interface V2WatchParts {
   readonly world: World;
   readonly history: V2History;
@@ -30,7 +30,7 @@ export class V2WatchClient {
   readonly #parts: V2WatchParts;
   #life: Life | undefined;
   #since: number;
-  /** Aborts the request, which notifies the server that the client has gone. */
+  /** The controller that aborts the current request, which notifies the server that the client has disconnected. */
   #abort: AbortController | undefined;
 
   constructor(parts: V2WatchParts) {

@@ -14,14 +14,14 @@ const pauseMs = 40;
 /** The delay before the client retries a rejected watch. Learners reject all watches. */
 const retryMs = 200;
 
-/** Settings and dependencies of a client that watches. */
+/** Settings and dependencies of a simulated v3 watch client. */
 export interface WatchClientParts {
   readonly world: World;
   readonly spec: WatchSpec;
   readonly log: WatchLog;
   /** The first revision to watch; 0 means from now on. */
   readonly from: number;
-  /** Called with each revision that was seen. */
+  /** Called with each revision that the watch receives in an event or a progress notification. */
   onRevision(revision: number): void;
 }
 
@@ -30,7 +30,7 @@ export class WatchClient {
   readonly #parts: WatchClientParts;
   #stream: LocalStream<WatchRequest> | undefined;
   #life: Life | undefined;
-  /** Numbers the streams, so that late progress responses of an earlier stream can be ignored. */
+  /** A counter that identifies the current stream, so that late progress responses of an earlier stream can be ignored. */
   #opened = 0;
   #next: number;
   #taken = 0;
@@ -87,7 +87,7 @@ export class WatchClient {
     });
   }
 
-  /** Handles a response, and returns whether the client accepts more. */
+  /** Handles a watch response. Returns false if the client pauses, and so accepts no more responses for now. */
   #receive(response: WatchResponse, life: Life): boolean {
     if (life.clock.dead) return true;
     const { log, world } = this.#parts;

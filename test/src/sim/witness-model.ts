@@ -1,6 +1,7 @@
 /**
- * `npm run suite -- sim --witness-model [--quick]`: checks `packages/raft/model/witness.pml` with Spin, which needs a C compiler. Every search
- * of the protocol must be exhaustive and find nothing, and every search with a seeded error must find a violation.
+ * `npm run suite -- sim --witness-model [--quick]`: checks `packages/raft/model/witness.pml` with Spin, which needs a C compiler.
+ * Every search of the correct protocol must be exhaustive and find no violation. Every search with a deliberate bug must find a
+ * violation.
  */
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,7 +33,7 @@ const shrinking = { ...growing, voters: 3, changes: 2 };
 const replacing = { ...growing, entries: 4, changes: 3 };
 const sites = { nodes: 4, voters: 4, terms: 2, entries: 2, changes: 0, late: true };
 
-/** All searches. For each one with a seeded error, there is one with the same bounds and no error. */
+/** All Spin searches. For each search with a deliberate bug (`error`), there is a search with the same bounds and no bug. */
 const searches: readonly Search[] = [
   { ...pair, isQuick: true },
   { ...pair, error: "IGNORES_HOLDER" },
@@ -58,7 +59,7 @@ const searches: readonly Search[] = [
   sites,
 ];
 
-/** Runs the searches, and returns the exit code. */
+/** Runs the Spin searches of the witness model, and returns the exit code. */
 export async function checkWitnessModel(
   { isQuick }: { isQuick: boolean },
   print: (line: string) => void,

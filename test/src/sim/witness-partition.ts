@@ -9,7 +9,7 @@ export interface WitnessPartition {
   readonly cutOff: readonly number[];
 }
 
-/** Returns the partition that the low bits of `mask` select: there are 8 for two hosts, and 1,024 for four. */
+/** Returns the partition that the low bits of `mask` select. There are 8 possible partitions for two hosts, and 1,024 for four. */
 export function witnessPartition(hosts: number, mask: number): WitnessPartition {
   let bit = 0;
   const isCut = () => (mask >> bit++) % 2 === 1;
@@ -19,7 +19,7 @@ export function witnessPartition(hosts: number, mask: number): WitnessPartition 
   return { hosts, links, cutOff: Array.from({ length: hosts }, (_, index) => index).filter(isCut) };
 }
 
-/** Returns whether a majority of hosts and witness all reach each other, so that the cluster must serve. */
+/** Returns whether some majority of the votes (the hosts plus the witness) is still fully connected, so that the cluster must serve. */
 export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolean {
   for (let mask = 1; mask < 2 ** hosts; mask++) {
     const group = Array.from({ length: hosts }, (_, index) => index).filter((index) => (mask >> index) % 2 === 1);
@@ -30,7 +30,10 @@ export function leavesQuorum({ hosts, links, cutOff }: WitnessPartition): boolea
   return false;
 }
 
-/** Returns whether the leader reaches a follower and exactly half of the hosts, but not the witness. It then delays stepping down. */
+/**
+ * Returns whether the leader reaches exactly half of the hosts (itself and at least one follower), but not the witness. Such a
+ * leader delays stepping down.
+ */
 export function waitsForWitness({ hosts, links, cutOff }: WitnessPartition, leader: number): boolean {
   const reached = hosts - links.filter(([from]) => from === leader).length;
   return reached > 1 && 2 * reached === hosts && cutOff.includes(leader);

@@ -1,6 +1,6 @@
 /**
- * The steps that a schedule with a witness adds: partitions, loss and delay on the links to the witness, the operator's changes, and a
- * bystander's lock.
+ * Generates the additional steps of a schedule with a witness: partitions, loss and delay on the links to the witness, an
+ * operator's changes to the witness setting, and a client that holds a lock.
  */
 import { SeededRandom } from "@etcd-ts/server/testing";
 import { plainPut } from "./forced-start.ts";
@@ -10,7 +10,7 @@ import { witnessPartition } from "./witness-partition.ts";
 /** The bystander's lease. Its number is above those of other clients, and its TTL is shorter than a partition. */
 const lock = { lease: 1000, ttl: 2, grantMs: 2_000, renewalMs: 500 } as const;
 
-/** A step before it gets its number. Without a host, it gets a random one. */
+/** A generated schedule step that has no number yet. If `host` is not set, a random host is chosen later. */
 interface Drawn {
   readonly atMs: number;
   readonly what: CallSpec | FaultSpec | WitnessSpec;
@@ -55,7 +55,10 @@ function holdLock(hosts: number, durationMs: number): Drawn[] {
   return drawn;
 }
 
-/** Cuts the links that the bits of `mask` select, among the hosts and between them and the witness. */
+/**
+ * Returns the steps of a partition. The bits of `mask` select the links to cut, both among the hosts and between a host and the
+ * witness.
+ */
 function partition(hosts: number, mask: number, { atMs, forMs }: { atMs: number; forMs: number }): Drawn[] {
   const { links, cutOff } = witnessPartition(hosts, mask);
   return [

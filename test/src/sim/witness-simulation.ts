@@ -1,6 +1,7 @@
 /**
- * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their responses. A
- * write may land after its sender has given up or crashed. It also checks that no two leaders commit different entries at an index.
+ * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their responses.
+ * A write may arrive after its sender has given up or crashed. This module also checks that no two leaders commit different
+ * entries at an index.
  */
 import type { Member } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
@@ -104,7 +105,10 @@ export class WitnessSimulation {
     throw new Error("too many conflicts");
   }
 
-  /** Calls `run` at the witness over the simulated network. Half of the lost calls reject at once, and the others never settle. */
+  /**
+   * Simulates a request to the witness store, which executes `run`. Half of the lost requests reject at once, and the others never
+   * settle.
+   */
   #call<Result>({ index, life }: { index: number; life: Life }, run: () => Result): Promise<Result> {
     const { clock } = this.#parts.world;
     return new Promise((resolve, reject) => {

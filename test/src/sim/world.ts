@@ -1,20 +1,23 @@
 /**
- * Simulated time. The clock jumps from timer to timer, and all promise callbacks run before the next timer. A
- * simulation does no real I/O, so an immediate fires exactly when those callbacks have finished.
+ * Simulated time. The clock jumps from timer to timer, and all promise callbacks run before the next timer. A simulation does no
+ * real I/O, so a `setImmediate` callback runs exactly when those promise callbacks have finished.
  */
 
 import { FakeClock } from "@etcd-ts/server/testing";
 import { Excuses } from "./excuses.ts";
 import type { Pulse } from "./pulse.ts";
 
-/** Maximum number of event loop turns at one simulated time. More indicate an infinite loop. */
+/** Maximum number of event loop turns at one simulated instant. More turns indicate an infinite loop. */
 const turnsMax = 10_000;
-/** Maximum number of events per simulated second. More indicate an infinite loop; a busy cluster of seven has a few thousand. */
+/**
+ * Maximum number of events per simulated second. More events indicate an infinite loop; a busy cluster of seven members has a few
+ * thousand.
+ */
 const eventsPerSecondMax = 200_000;
 
 const immediatesAtOnce = 64;
 let immediates = 0;
-/** Callbacks that wait for an immediate, in order. A schedule that runs alone never has more than one. */
+/** The callbacks that are waiting for `setImmediate`, in order. A schedule that runs alone never has more than one. */
 const waiting: (() => void)[] = [];
 
 /** Owns the simulation's global clock, and advances it. */
@@ -25,7 +28,7 @@ export class World {
   #sequence = 0;
   /** The number of timers that have fired, which measures a schedule's length. */
   eventCount = 0;
-  /** The start of the simulated second in which events are counted, and the event count at that time. */
+  /** The simulated second whose events are being counted: its start time, and the total number of events before it. */
   #second = { fromMs: 0, before: 0 };
 
   /** If given, `pulse` is updated before each event, so that a supervisor can detect a hang. */
@@ -33,7 +36,7 @@ export class World {
     this.#pulse = pulse;
   }
 
-  /** Returns the next sequence number, which orders client observations exactly. */
+  /** Returns the next sequence number. Sequence numbers give a total order to everything that clients observe. */
   nextSequence(): number {
     return ++this.#sequence;
   }

@@ -1,6 +1,6 @@
 /**
- * The soak's load. Each round opens connections of its own, uses new key names, and checks what it reads. Every other round abandons
- * its watch, lease or v2 key, so that the member has to clean up.
+ * The workloads of the soak test. Each round opens its own connections, uses new key names, and checks what it reads. Every second
+ * round abandons its watch, lease or v2 key, so that the member has to clean up.
  */
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
@@ -12,7 +12,7 @@ import { EtcdClient } from "@etcd-ts/client";
 
 const timeoutMs = 30_000;
 const ttlSeconds = 20;
-/** The prefix for which the user `app` has permission. */
+/** The key prefix that the user `app` has permission to access. */
 export const appPrefix = "soak/";
 
 /** PEM texts of the CA, and of a user's certificate and key. */
@@ -22,7 +22,7 @@ export interface Identity {
   readonly key: string;
 }
 
-/** The number of a round, the member that it talks to, and its users. */
+/** The parameters of one churn round: its number, the URL of the member to use, and the users' credentials. */
 export interface Round {
   readonly number: number;
   readonly url: string;
@@ -32,7 +32,7 @@ export interface Round {
   readonly password: string;
 }
 
-/** The kinds of round, by name. Each rejects when a request fails or has a wrong result. */
+/** The churn workloads, by name. Each function runs one round, and rejects if a request fails or has a wrong result. */
 export const churns: Readonly<Record<string, (round: Round) => Promise<void>>> = {
   watches: (round) => withClient(round, churnWatch),
   leases: (round) => withClient(round, churnLease),
@@ -40,7 +40,7 @@ export const churns: Readonly<Record<string, (round: Round) => Promise<void>>> =
   "v2 keys": churnV2Key,
 };
 
-/** Connects as `app`: by certificate, and in every fifth round with a login. */
+/** Calls `use` with a client for the user `app`. It authenticates by certificate, and in every fifth round with a password. */
 async function withClient(round: Round, use: (client: EtcdClient, number: number) => Promise<void>): Promise<void> {
   const { number, url, app, password } = round;
   const login = number % 5 === 0 ? { auth: { username: "app", password } } : {};

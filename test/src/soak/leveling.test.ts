@@ -1,4 +1,4 @@
-/** Tests whether the soak test's leak detection, `trendOf`, judges synthetic series as level or growing. */
+/** Tests that `trendOf`, the soak test's leak detection, correctly classifies synthetic series as level or growing. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { trendOf } from "./leveling.ts";
@@ -9,16 +9,16 @@ const isLevel = (at: (index: number) => number) =>
     4,
   ).isLevel;
 
-test("trendOf() judges a warm-up ramp and a sawtooth as level", () => {
+test("trendOf() reports that a warm-up ramp and a sawtooth both level off", () => {
   assert.ok(isLevel((index) => Math.min(index, 200)));
   assert.ok(isLevel((index) => 100 + (index % 50)));
 });
 
-test("trendOf() judges a steady leak and a late leak as not level", () => {
+test("trendOf() reports that neither a steady leak nor a late leak levels off", () => {
   assert.ok(!isLevel((index) => 100 + index / 12));
   assert.ok(!isLevel((index) => 100 + Math.max(0, index - 600)));
 });
 
-test("trendOf() does not judge a series of three samples as level", () => {
+test("trendOf() does not report that a series levels off if it has only three samples", () => {
   assert.ok(!trendOf([1, 1, 1], 4).isLevel);
 });

@@ -1,10 +1,10 @@
 /** Decides whether a resource has leveled off. The first third of a run is warm-up; the last third is compared with the middle one. */
 
-/** The fraction by which the mean may grow from the middle third to the last. */
+/** Maximum relative growth of the mean from the middle third of the samples to the last third. */
 const toleratedGrowth = 0.1;
 const fewestSamples = 6;
 
-/** The means of the middle and the last third of the samples, and the verdict. */
+/** The trend of a series: the means of its middle third and of its last third, and whether it has leveled off. */
 export interface Trend {
   readonly middle: number;
   readonly last: number;

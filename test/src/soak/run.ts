@@ -1,6 +1,7 @@
 /**
- * The release gate: three members with mTLS, authentication, continuous backup and an audit log, under churn. It passes if no request
- * fails and memory, descriptors and disk use level off. Retention periods are short, so that everything is pruned many times in a run.
+ * The soak test that gates a release: three members with mTLS, authentication, continuous backup and an audit log, under churn. It
+ * passes if no request fails, and if memory, file descriptors and disk use level off. Retention periods are short, so that
+ * everything is pruned many times in a run.
  */
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
@@ -22,12 +23,15 @@ import { trendOf } from "./leveling.ts";
 
 const mebibyte = 1024 * 1024;
 const sampleIntervalMs = 5_000;
-/** The default number of rounds of each kind per second. Memory grows for about 3,000 rounds: under 20 minutes at this rate. */
+/**
+ * The default number of rounds per second of each churn workload. Memory grows for about 3,000 rounds before it levels off, which
+ * takes under 20 minutes at this rate.
+ */
 const usualRate = 3;
 const maxWals = 2;
 const failuresShown = 20;
 
-/** A resource, the growth that counts as noise, and its samples. */
+/** A monitored resource: how to read its usage, the amount of growth that counts as noise, and the samples so far. */
 interface Gauge {
   readonly name: string;
   readonly noise: number;
@@ -126,7 +130,7 @@ async function sample(gauges: readonly Gauge[], endMs: number): Promise<void> {
   }
 }
 
-/** Runs every kind of round until `endMs`, against each member in turn; returns how many rounds failed. */
+/** Runs all churn workloads until `endMs`, against each member in turn. Returns the number of rounds that failed. */
 async function runLoad(
   cluster: ProcessCluster,
   load: { dir: string; password: string; rate: number; endMs: number },
@@ -160,8 +164,8 @@ function reportTrend({ name, noise, samples }: Gauge): boolean {
 }
 
 /**
- * Checks that backup and audit log were active, and that the WAL, which grows in steps too large for a trend, is within
- * its bound.
+ * Checks that the backup and the audit log were active, and that the number of WAL segments is within its limit. The WAL grows in
+ * steps that are too large for the trend check.
  */
 async function checkFinalState(cluster: ProcessCluster, dir: string): Promise<void> {
   for (const { name, dataDir, process } of cluster.members) {

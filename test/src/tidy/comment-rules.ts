@@ -1,6 +1,6 @@
 /**
- * Rules for comments: every file starts with one, and none is a to-do note or commented-out code. Fenced examples in doc
- * comments are documentation, not dead code, and are left alone. Doc comments start with the contract.
+ * Rules for comments: every file starts with a comment, and no comment is a to-do note or commented-out code. Fenced examples in
+ * doc comments are exempt, because they are documentation. A doc comment starts with what the thing does, returns or holds.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";

@@ -15,7 +15,7 @@ export interface ExportedSymbol {
   readonly documented: boolean;
 }
 
-/** Refuses default exports: they have no name to search for. Only a test reporter has one, because Node requires it. */
+/** Rejects default exports, because they have no name to search for. The test reporter is exempt, because Node requires it to have one. */
 export const defaultExportRule: Rule = (source) =>
   source.tree.statements
     .filter((statement) => isDefaultExport(statement) && source.path !== "scripts/test-reporter.mjs")

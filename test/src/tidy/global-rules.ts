@@ -45,7 +45,10 @@ const browserNames = new Set([
 
 const bannedMembers = new Set(["Date.now", "Math.random", "AbortSignal.timeout"]);
 
-/** Checks production code and `testing/` folders of the packages; tools in `test/` and `bench/` are exempt. */
+/**
+ * Rejects nondeterministic globals, such as the clock and `process`, in the packages' production code and `testing/` folders.
+ * Tools in `test/` and `bench/` are exempt.
+ */
 export const globalRule: Rule = (source) => {
   if (!source.path.startsWith("packages/") || isTest(source.path) || isBelow(source.path, "adapters")) return [];
   const isRoot = source.path === "packages/server/src/main.ts";
@@ -79,7 +82,7 @@ function isDate(node: ts.Node): boolean {
   return ts.isIdentifier(node) && node.text === "Date";
 }
 
-/** Names the file binds itself: variables, parameters, functions, classes, imports. */
+/** Returns the names that the file itself declares: variables, parameters, functions, classes and imports. */
 function declaredNames(source: Source): Set<string> {
   const names = new Set<string>();
   walkTree(source.tree, (node) => {

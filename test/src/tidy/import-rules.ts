@@ -1,7 +1,8 @@
 /**
- * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower layers. One folder
- * reaches another only through its `index.ts`, and external modules (`node:*`, npm) are allowed only where listed. Tests and `testing/` folders may
- * also import their own level and more external modules, but never a higher level. Production code may not import them.
+ * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower layers. One
+ * folder imports another only through its `index.ts`, and external modules (`node:*`, npm) are allowed only where listed. Tests
+ * and `testing/` folders may also import their own level and more external modules, but never a higher level. Production code may
+ * not import tests or `testing/` folders.
  */
 import ts from "typescript";
 import {
@@ -27,7 +28,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
-  // Only types from the server and the client, because the page runs in browsers.
+  // The dashboard may import only types from the server and the client, because it runs in browsers.
   dashboard: ["data", "server", "client"],
 };
 
@@ -46,7 +47,7 @@ const serverLevels: readonly (readonly string[])[] = [
   ["features/journal", "features/limits", "features/joining"],
   ["features/autopilot", "features/doctor", "features/replica"],
   ["features"],
-  // Tests of features that run whole members.
+  // This folder holds the feature tests that run whole members.
   ["features/scenarios"],
   ["peer"],
   ["api"],
@@ -190,7 +191,10 @@ function judgeRelative(source: Source, place: Place, specifier: string): string 
   return tooling ? judgeTestArrow(from, to) : judgeServerArrow(from, to);
 }
 
-/** The folder that owns a file: `member`, or a subfolder of a group (`storage/wal`). Deeper folders and `testing/` belong to it. */
+/**
+ * Returns the module folder that a file belongs to: a top-level one such as `member`, or a subfolder of a group, such as
+ * `storage/wal`. Deeper folders and `testing/` are part of that module.
+ */
 function moduleOf(place: Place): string {
   if (place.workspace === "server" && place.folders[0] === "testing") return "testing";
 

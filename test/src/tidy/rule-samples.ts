@@ -1,12 +1,12 @@
 /**
- * Shows a rule failing and passing on small files that exist only in memory. A rule that is never seen to fail may check
- * nothing, so every rule's test is a list of such samples.
+ * Test helpers that run a tidy rule on small in-memory files, on which it must fail or pass. A rule that is never seen to fail may
+ * check nothing, so every rule's test is a list of such samples.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseSource, type Rule } from "./source.ts";
 
-/** An in-memory file and its expected findings. Each is a line number followed by the start of the message. */
+/** An in-memory file and its expected findings. Each finding is written as a line number followed by the start of the message. */
 export interface Sample {
   readonly name: string;
   readonly path: string;

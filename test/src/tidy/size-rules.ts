@@ -75,7 +75,7 @@ function linesOf(source: Source, node: ts.Node): number {
   return lineOf(source, node.end) - lineOf(source, node.getStart(source.tree)) + 1;
 }
 
-/** True for the callback of `describe(…)` or `suite(…)`. */
+/** Returns true if `node` is the callback of `describe(…)` or `suite(…)`. */
 function isSuite(node: ts.Node): boolean {
   const call = node.parent;
   if (!ts.isCallExpression(call) || !ts.isIdentifier(call.expression)) return false;

@@ -54,7 +54,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.match(readFileSync(join(artifacts, folder, "bad.log"), "utf8"), /^later step$/m);
   });
 
-  test("a stage that ends early fails the run", async (t) => {
+  test("a CI stage that ends early fails the run", async (t) => {
     const { code, stdout } = await runCi(t, ["aborted"]);
 
     assert.equal(code, 1);
@@ -69,7 +69,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.deepEqual(readdirSync(artifacts), []);
   });
 
-  test("without arguments every stage runs, and an unknown stage is refused", async (t) => {
+  test(".ci/run runs every stage if it has no arguments, and exits with code 2 for an unknown stage", async (t) => {
     assert.match((await runCi(t, [])).stdout, /^bad .*\ngood .*\noptional .*\nserved .*\ntotal /m);
     assert.equal((await runCi(t, ["god"])).code, 2);
   });
@@ -81,7 +81,7 @@ describe(".ci/run", { skip: process.platform !== "linux" && "needs Linux" }, () 
     assert.deepEqual(stdout.match(/^service .* stop$/gm), ["service pgbouncer stop"]);
   });
 
-  test("every stage of the project is in exactly one phase", async () => {
+  test("every CI stage in .ci/stages.sh is in exactly one phase", async () => {
     const script = readFileSync(join(ciFolder, "stages.sh"), "utf8");
     const defined = Array.from(script.matchAll(/^stage_(\w+)\(\)/gm), ([, name = ""]) => name.replaceAll("_", "-"));
 

@@ -11,7 +11,7 @@ import { type Release, workingTree } from "./releases.ts";
 import { checkRollingUpgrade, logIn } from "./rolling-upgrade.ts";
 import { rootPassword } from "./v2-requests.ts";
 
-/** A revision of the primary and its hash. */
+/** A revision of the primary cluster, and the KV hash at that revision. */
 interface Hashed {
   readonly revision: number;
   readonly hash: number;

@@ -1,4 +1,7 @@
-/** Opens a data directory that a release wrote, and compares everything that a client can read before and after. */
+/**
+ * Opens a data directory of an earlier release with the current build, and compares everything that a client can read before and
+ * after the upgrade.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -135,7 +138,7 @@ async function logIn({ client }: Session): Promise<true> {
   return true;
 }
 
-/** Reads all state that the write after `newest` does not change. */
+/** Reads the member's state for comparison: everything that is unaffected by the one write that follows revision `newest`. */
 async function readAll({ client, server, hasAuth }: Session, { compacted, newest }: Revisions): Promise<unknown> {
   const read = async (method: string, request: Message = {}) => ({
     ...(await client.call(method, request)),

@@ -7,7 +7,7 @@ import ts from "typescript";
 import type { Message } from "../harness/index.ts";
 import { type Surface, surfaceCheck } from "./surface-check.ts";
 
-/** Throws when an entry point, an exported name or type, or a method of a published class is gone. */
+/** Throws if an entry point, an exported name or type, or a method of a published class is in the release but not in the working tree. */
 export const checkExports = surfaceCheck("names", exportsOf);
 
 /** Lists the exports of a built tree, without the `testing` entry points, which only its own tests import. */
@@ -24,7 +24,7 @@ export async function exportsOf(root: string): Promise<Surface> {
       const entry = manifest.name + subpath.slice(1);
       names.push(entry);
       if (typeof target === "string") continue;
-      // Skip an entry point whose file is missing, as one is in the proxy package of etcd-ts 0.2.0.
+      // Skip an entry point whose file is missing. The proxy package of etcd-ts 0.2.0 has such an entry point.
       if (!existsSync(join(folder, target.default))) continue;
 
       // The server's classes are not a public API (ADR 0025), so their members may change.
@@ -38,7 +38,10 @@ export async function exportsOf(root: string): Promise<Surface> {
   return names;
 }
 
-/** The entry points to assume for the first release, which had no `exports` and offered these libraries only as workspace packages. */
+/**
+ * The package entry points to assume for the first release. It had no `exports` field, and offered these libraries only as
+ * workspace packages.
+ */
 const firstReleaseEntries = Object.fromEntries(
   ["raft", "wire", "proto"].map((name) => [`./${name}`, { default: `packages/${name}/dist/index.js` }]),
 );

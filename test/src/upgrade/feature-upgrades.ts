@@ -7,7 +7,10 @@ import { type Release, upgraded } from "./releases.ts";
 import { catchUpBySnapshot, checkRollingUpgrade, logIn, type Stage, serveUnder } from "./rolling-upgrade.ts";
 import { rootPassword } from "./v2-requests.ts";
 
-/** Throws unless members that bootstrapped with `--join` keep their IDs, and once upgraded, admit and promote an old-release member. */
+/**
+ * Checks that members that bootstrapped with `--join` keep their IDs during an upgrade, and afterwards admit and promote a member
+ * of the old release.
+ */
 export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<string> {
   const tokenFile = join(dir, "join-token");
   writeFileSync(tokenFile, "join-token-of-the-upgrade-suite\n");
@@ -27,7 +30,10 @@ export function checkJoinUpgrade(release: Release, { dir }: Resources): Promise<
   });
 }
 
-/** Upgrades two members with a witness, and checks that the old and new builds can each serve alone with the other's witness record. */
+/**
+ * Upgrades two members with a witness. Checks that the old and the new build can each serve alone, using a witness record that the
+ * other build wrote.
+ */
 export function checkWitnessUpgrade(release: Release, { dir }: Resources): Promise<string> {
   return checkRollingUpgrade(release, { flags: ["--witness-url", `file://${dir}`], size: 2, upgrade: upgradePair });
 }
@@ -53,7 +59,7 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
-/** Makes a member the leader, then stops it with `signal`. The other one must continue alone. */
+/** Makes `member` the leader, then stops it with `signal`. The other member must keep accepting writes alone. */
 async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await serveUnder(stage, member);
   await expectWitnessReady(member);

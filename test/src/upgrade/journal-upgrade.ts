@@ -40,7 +40,7 @@ export async function checkJournalUpgrade(release: Release): Promise<string> {
       assert.equal(code, 0, `${member.name} did not shut down gracefully`);
       await load.expectProgress();
       await run(member, workingTree);
-      // A login on the new release must work on the old one too.
+      // A token that the new release has issued must be accepted by the old release too.
       for (const other of cluster.members) other.client.token = member.client.token;
       await load.expectProgress();
     }

@@ -10,7 +10,7 @@ import { cacheDir, type Release, workingTree } from "./releases.ts";
 
 const runFile = promisify(execFile);
 
-/** Throws when the server or `etcdctl` fails after the update. The installation also holds the compile cache that `release` writes. */
+/** Throws if the server or `etcdctl` fails after a Node update. The installation also contains the compile cache that `release` writes. */
 export async function checkNodeUpdate(release: Release): Promise<string> {
   const other = await installOtherNode();
   const folder = mkdtempSync(join(tmpdir(), "etcd-upgrade-"));
@@ -49,7 +49,10 @@ export async function checkNodeUpdate(release: Release): Promise<string> {
   }
 }
 
-/** Installs a release of Node 20 other than the running one from npm, once; returns the directory of its executable. */
+/**
+ * Installs from npm a release of Node 20 other than the running one, unless it is cached. Returns its version and the directory of
+ * its executable.
+ */
 export async function installOtherNode(): Promise<{ version: string; bin: string }> {
   const version = process.versions.node === "20.19.0" ? "20.19.1" : "20.19.0";
   const prefix = join(cacheDir, `node-${version}`);

@@ -23,10 +23,10 @@ import { promisify } from "node:util";
 const runFile = promisify(execFile);
 const buildTimeoutMs = 10 * 60_000;
 
-/** The root of the working tree, found from this file's place in `test/dist/upgrade`. */
+/** The root of the working tree, relative to this file's location in `test/dist/upgrade`. */
 export const workingTree: string = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
 
-/** Where builds and downloads are cached between runs. */
+/** The directory in which builds and downloads are cached between runs. */
 export const cacheDir: string = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "etcd-ts");
 
 /** The message of a known crash: the first two releases can exit with it after they have installed a snapshot. */
@@ -41,9 +41,9 @@ export const releasedCommits = [
   { commit: "0a243e62", hasAuth: true, isStoreMigrated: false },
 ] as const;
 
-/** A built tree, from which members can be started. */
+/** A built source tree, from which members can be started. */
 export interface Build {
-  /** The directory with its sources, `bin/` and build output. */
+  /** The directory with the build's sources, `bin/` and build output. */
   readonly root: string;
   /** The message of a crash that a later release has fixed. */
   readonly knownCrash?: string;
@@ -67,9 +67,10 @@ interface LockedPackage {
   readonly link?: boolean;
 }
 
-/** Returns the build of a released commit, from the cache if it is there. Rejects when the commit is not in the history. */
+/** Builds a released commit, or returns its cached build. Rejects if the commit is not in the git history. */
 export async function buildRelease(released: Omit<Release, "root">): Promise<Release> {
-  // Key the cache by lock file and Node version: builds link to our node_modules, and b838e57 crashes on another Node's compile cache.
+  // Key the cache by lock file and Node version, because builds link to the working tree's node_modules, and release b838e57 crashes
+  // on the compile cache of another Node version.
   const lock = readFileSync(join(workingTree, "package-lock.json"));
   const key = createHash("sha256").update(workingTree).update(lock).update(process.version).digest("hex").slice(0, 12);
   const root = join(cacheDir, "releases", `${released.commit}-${key}`);
@@ -124,7 +125,10 @@ function lockedPackages(root: string): Record<string, LockedPackage> {
   return JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8")).packages;
 }
 
-/** Emits the JavaScript of the release's own build. It leaves out tests, source maps and everything that needs the type checker. */
+/**
+ * Transpiles a release to the same JavaScript as its own build emits. It leaves out tests, source maps and everything that needs
+ * the type checker.
+ */
 async function transpile(root: string): Promise<void> {
   const project = {
     extends: "./tsconfig.base.json",

@@ -123,7 +123,7 @@ async function upgradeThree(stage: Stage): Promise<void> {
   await serveUnder(stage, third);
 }
 
-/** Moves the leadership, then checks writes and leases through every member. */
+/** Transfers leadership to `leader`, then checks writes and leases through every member. */
 export async function serveUnder({ cluster, load, lease }: Stage, leader: ClusterMember): Promise<void> {
   await cluster.lead(leader);
   await load.expectProgress();
@@ -135,13 +135,17 @@ export async function serveUnder({ cluster, load, lease }: Stage, leader: Cluste
   }
 }
 
-/** Advances the log until the others have truncated it, then starts a stopped member and checks that it is sent a snapshot. */
+/**
+ * Appends entries until the other members have compacted their logs, then starts the stopped `member` and checks that it is sent a
+ * snapshot.
+ */
 export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, build: Build): Promise<void> {
   const { cluster, supervisor, load } = stage;
   const others = cluster.members.filter((other) => other !== member);
 
   await load.expectProgress();
-  // Append 12 times the snapshot count, because after a slow snapshot of the v2 tree a member postpones the next by up to 10 times.
+  // Append 12 times `snapshotCount` entries, because after a slow snapshot of the v2 tree, a member may wait for up to 10 times as
+  // many entries as usual before the next snapshot.
   await appendEntries(others[0]!, 12 * snapshotCount);
   await load.expectProgress();
 
@@ -152,13 +156,13 @@ export async function catchUpBySnapshot(stage: Stage, member: ClusterMember, bui
   await load.expectProgress();
 
   await eventually(`${member.name} is sent a snapshot`, async () => {
-    // The known crash shows that a snapshot was installed, even if the sender did not count it.
+    // The release's known crash also proves that a snapshot was installed, even if the sender's metric did not count it.
     if (supervisor.crashes.includes(member, crashesBefore)) return true;
     return (await snapshotsSent()).some((count, index) => count > sentBefore[index]!) || undefined;
   });
 }
 
-/** Advances the log in batches that change no key, which takes a fraction of the time that the writers would need. */
+/** Appends `count` or more log entries that change no key, in batches. This takes a fraction of the time that the writers would need. */
 async function appendEntries(member: ClusterMember, count: number): Promise<void> {
   const append = () => callWithRetries(member, "KV.DeleteRange", { key: Buffer.from("none") });
 
@@ -184,7 +188,7 @@ async function callWithRetries({ name, client }: ClusterMember, method: string, 
   }
 }
 
-/** Enables authentication, and logs the client of every member in as root. */
+/** Enables authentication, and logs each member's client in as root. */
 export async function enableAuth({ members }: ProcessCluster): Promise<void> {
   const [first] = members as [ClusterMember];
   await callWithRetries(first, "Auth.RoleAdd", { name: "root" });

@@ -25,7 +25,8 @@ interface ReleaseCheck extends Omit<Check, "run"> {
 
 /** The checks to run against each release. Long ones come early, so that the short ones run concurrently with them. */
 const releaseChecks: readonly ReleaseCheck[] = [
-  // These two load whole releases into this process, which would stall the clients of other checks.
+  // The next two checks are exclusive because they load whole releases into this process, which would stall the clients of other
+  // checks.
   { name: "exports", isExclusive: true, run: checkExports },
   { name: "flags", isExclusive: true, run: checkFlags },
   { name: "rolling upgrade", run: (release) => checkRollingUpgrade(release) },

@@ -10,7 +10,7 @@ import { ServerProcess } from "../harness/index.ts";
 import { type Release, workingTree } from "./releases.ts";
 import { expectKept, type Surface, surfaceCheck } from "./surface-check.ts";
 
-/** Throws when a gRPC method or an HTTP path that the release served is now unimplemented or not found. */
+/** Throws if a gRPC method or an HTTP path that the release served is unimplemented or not found in the current build. */
 export async function checkRoutes({ root }: Release): Promise<string> {
   const { services } = await import(pathToFileURL(join(root, "packages/proto/dist/index.js")).href);
   const methods = Object.values<Record<string, MethodInfo<unknown, unknown>>>(services).flatMap((one) =>
@@ -82,8 +82,9 @@ async function implementedMethods(server: ServerProcess, methods: readonly { pat
 }
 
 /**
- * Throws when a metric of the release is gone. A scrape finds the metrics that a plain member serves, with their types. A search of
- * the sources adds the metric names of optional features, and of events that have not occurred.
+ * Throws if a metric of the release is missing from the current build. A scrape finds the metrics that a member with default
+ * features serves, with their types. A search of the sources adds the metric names of optional features, and of events that have
+ * not occurred.
  */
 export const checkMetrics = surfaceCheck("served or named metrics", metricsOf);
 

@@ -9,7 +9,7 @@ const startTimeoutMs = 60_000;
 
 /** Runs members, and restarts one after its release's `knownCrash`, as a service manager would. Other unrequested exits are failures. */
 export class Supervisor {
-  /** The members that had the known crash, once per crash. */
+  /** The members that exited with their release's `knownCrash`. A member is listed once per crash. */
   readonly crashes: ClusterMember[] = [];
   /** Rejects at the first unexpected exit. */
   readonly failed: Promise<never>;
@@ -44,7 +44,7 @@ export class Supervisor {
 
   /** Stops a member. Throws if SIGTERM does not lead to a graceful shutdown. */
   async stop(member: ClusterMember, signal: "SIGTERM" | "SIGKILL" = "SIGTERM"): Promise<void> {
-    // After a known crash, the new process may not handle signals yet.
+    // After a known crash, wait until the restarted process serves, because it may not handle signals before that.
     if (this.crashes.includes(member))
       await eventually(`${member.name} serves`, () => member.process!.waitUntilHealthy(0).then(() => true));
 

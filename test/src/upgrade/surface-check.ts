@@ -1,11 +1,14 @@
-/** Compares what a release offered with what the working tree offers. Both lists are read from the builds themselves. */
+/**
+ * Compares the public names (such as exports, flags and metrics) of a release with those of the working tree. Both lists are read
+ * from the builds themselves.
+ */
 import assert from "node:assert/strict";
 import { type Release, workingTree } from "./releases.ts";
 
 /** The names of everything of one kind that a build offers, such as its flags. */
 export type Surface = readonly string[];
 
-/** Throws unless `now` has every name of `before`; returns their number. */
+/** Throws unless `now` contains every name in `before`. Returns the number of distinct names in `before`. */
 export function expectKept(before: Surface, now: Surface): number {
   const offered = new Set(before);
   const remaining = new Set(now);
@@ -16,7 +19,10 @@ export function expectKept(before: Surface, now: Surface): number {
   return offered.size;
 }
 
-/** Returns a check that throws if the working tree lacks a name that `read` finds in a release. Its summary is the count plus `unit`. */
+/**
+ * Returns a check that throws if the working tree lacks a name that `read` finds in a release. On success, the check returns the
+ * number of names, followed by `unit`.
+ */
 export function surfaceCheck(
   unit: string,
   read: (root: string) => Promise<Surface>,

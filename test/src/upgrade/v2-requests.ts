@@ -1,4 +1,4 @@
-/** Requests to the v2 API as root, which every release accepts whether or not authentication is enabled. */
+/** Sends requests to the v2 API as root. Every release accepts them, whether or not authentication is enabled. */
 import type { Message } from "../harness/index.ts";
 
 /** The password of the user root in this suite. */
@@ -11,7 +11,10 @@ export interface V2Response {
   readonly body: Message;
 }
 
-/** Sends a request below `/v2/keys`; `ttl`, which depends on the time, is left out of the body. Rejects when no JSON arrives in time. */
+/**
+ * Sends a request for a path below `/v2/keys`. Omits `ttl` from the returned body, because it depends on the time. Rejects if no
+ * JSON response arrives in time.
+ */
 export async function requestV2(
   endpoint: string,
   {

@@ -1,4 +1,4 @@
-/** The write load tolerates and counts outages, and reports every other failure. */
+/** Tests that the write load tolerates and counts outages, and reports every other failure. */
 import assert from "node:assert/strict";
 import { it, type TestContext } from "node:test";
 import { status } from "@grpc/grpc-js";

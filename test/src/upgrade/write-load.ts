@@ -5,16 +5,22 @@ import { type ClusterMember, eventually, isOutage, type Message } from "../harne
 import { requestV2 } from "./v2-requests.ts";
 
 const pauseMs = 50;
-/** The initial write timeout. It is short because a write forwarded during a leader change is dropped, and doubles after each failure. */
+/**
+ * The initial write timeout, which doubles after each failure. It is short because a write that is forwarded during a leader
+ * change is dropped.
+ */
 const timeoutMsMin = 500;
 const timeoutMsMax = 8_000;
 const writesMax = 200_000;
 /** The causes with which `fetch` fails when a member is down, or exits during a request. */
 const connectionErrors: readonly unknown[] = ["ECONNREFUSED", "ECONNRESET", "EPIPE", "UND_ERR_SOCKET"];
-/** Matches the `cause` of a v2 error that indicates an outage. The error code cannot, because all internal errors share one. */
+/**
+ * Matches the `cause` of a v2 error that indicates an outage. The error code is no help, because all internal errors have the same
+ * code.
+ */
 const v2Outages = /^(etcdserver: (no leader|leader changed|server stopped|request timed out.*)|raft proposal dropped)$/;
 
-/** The number of a write, which names its key, and its timeout. */
+/** The parameters of one write: its sequence number, from which its key is derived, and its timeout. */
 interface Write {
   readonly number: number;
   readonly timeoutMs: number;
@@ -28,7 +34,10 @@ interface V2Write {
   readonly statuses: readonly number[];
 }
 
-/** Writes through every member until it is stopped. A write may fail while a member restarts, but none may be rejected. */
+/**
+ * Writes through every member until it is stopped. A write may fail because of an outage while a member restarts, but for no other
+ * reason.
+ */
 export class WriteLoad {
   /** The number of writes that timed out, or found their member down or without a leader. */
   outageCount = 0;
@@ -75,7 +84,7 @@ export class WriteLoad {
     await Promise.all(this.#writers);
   }
 
-  /** Throws unless the member holds every acknowledged write; returns their number. */
+  /** Throws unless the member has every acknowledged write. Returns the number of those writes. */
   async expectAllOn({ name, client, process }: ClusterMember): Promise<number> {
     const { kvs } = await client.call("KV.Range", { key: Buffer.from("k"), rangeEnd: Buffer.from("l") });
     const { body } = await requestV2(process!.endpoint, { path: "/load?quorum=true" });
@@ -109,7 +118,8 @@ export class WriteLoad {
     const send = (method: string, path: string, statuses = [201]) =>
       this.#sendV2(member, { method, path, timeoutMs, statuses });
 
-    // In-order keys are named after the v2 index, and expiry is proposed by the leader: both expose a member that skipped an entry.
+    // Also write in-order keys and keys with a TTL. Both expose a member that skipped an entry, because in-order keys are named after
+    // the v2 index, and an expiry is an entry that the leader proposes.
     if (number % 5 === 0) await send("POST", "/queue?value=item");
     if (number % 7 === 0) await send("PUT", `/expiring/${number}?value=x&ttl=1`);
     if (number % 11 === 0) await send("DELETE", "/queue?recursive=true", [200, 404]);

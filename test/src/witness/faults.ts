@@ -1,4 +1,7 @@
-/** Fails one of two members, their witness, or one of two sites. After each fault, writes must resume within 5 s and hashes must match. */
+/**
+ * Injects failures of one of two members, of their witness, or of one of two sites. After each failure, writes must resume within
+ * 5 s and hashes must match.
+ */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Destination, openFolder } from "../backup/index.ts";
@@ -82,7 +85,10 @@ export async function runFaults(stage: Stage & { store: "s3" | "folder"; isSampl
   }).finally(() => Promise.all([api.stop(), store.stop()]));
 }
 
-/** Runs two sites of two members through the loss of the leader's site, and of the link between the sites. */
+/**
+ * Tests a cluster of two sites with two members each, first with the loss of the leader's site, and then with the loss of the link
+ * between the sites.
+ */
 export async function runSites(stage: Stage): Promise<void> {
   const { url, place } = await openFolderStore(stage);
   await withCluster({ count: 4, place, flags: ["--witness-url", url] }, async (cluster) => {

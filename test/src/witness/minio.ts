@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { s3Environment } from "../backup/index.ts";
 import { eventually, freePorts, Program } from "../harness/index.ts";
 
-/** A server with one bucket. Its objects persist after `stop`. */
+/** A MinIO server with one bucket. Its objects persist after `stop`. */
 export interface Minio {
   readonly port: number;
   /** Returns an `s3://` witness URL whose endpoint is `port`, which is either MinIO's own port or a proxy's. */

@@ -1,4 +1,4 @@
-/** Operators' scenarios on loopback: choosing a store, mistakes, recovery, and a witness together with other features. */
+/** Tests operator scenarios for the witness on loopback: choosing a store, mistakes, recovery, and use together with other features. */
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -91,7 +91,10 @@ export async function runBackup(dir: string): Promise<void> {
   });
 }
 
-/** Checks that in a pair bootstrapped with `--join`, the preferred leader rejoins by itself after losing its disk, and leads again. */
+/**
+ * Checks that in a two-member cluster bootstrapped with `--join`, the preferred leader rejoins automatically after losing its
+ * disk, and becomes leader again.
+ */
 export async function runJoin(dir: string): Promise<void> {
   mkdirSync(join(dir, "witness"));
   const flags = ["--witness-url", `file://${dir}/witness`];

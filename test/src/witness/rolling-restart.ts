@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { type ClusterMember, eventually } from "../harness/index.ts";
 import { withCluster } from "./with-cluster.ts";
 
-/** The election timeout, for which writes would pause without a leadership transfer. Normal latency is well below half of it. */
+/** The election timeout. Without a leadership transfer, writes would pause for this long. Normal latency is well below half of it. */
 const electionMs = 5_000;
 
 /** Checks that no write fails or pauses during a rolling restart, and that the last member to restart survives a crash of the other. */
@@ -34,7 +34,7 @@ export async function runRollingRestart(dir: string): Promise<string> {
   return `slowest write during a shutdown: ${results.join(", ")}`;
 }
 
-/** Writes until ten puts have followed the shutdown, and returns the highest latency in milliseconds. */
+/** Sends puts to `member` until ten puts after `shutdown` has settled, and returns the highest latency in milliseconds. */
 async function slowestPutDuring(member: ClusterMember, shutdown: Promise<unknown>): Promise<number> {
   let putsLeft = Number.POSITIVE_INFINITY;
   const stopped = shutdown.finally(() => {

@@ -1,6 +1,7 @@
 /**
- * A witness with real processes. `folder` and `s3` inject faults under kube-apiserver, `sites` loses one of two sites, `stores` tests real
- * S3 servers, and `restart`, `mistakes`, `mixed`, `backup` and `join` run operator procedures. `--sample` runs `stores` and two faults of `s3`.
+ * Tests the witness with real processes. The checks `folder` and `s3` inject faults under kube-apiserver, `sites` loses one of two
+ * sites, and `stores` tests real S3 servers. `restart`, `mistakes`, `mixed`, `backup` and `join` run operator procedures.
+ * `--sample` runs `stores` and two faults of `s3`.
  */
 import { useTestCredentials } from "../backup/index.ts";
 import { openArena } from "../chaos/index.ts";

@@ -1,4 +1,4 @@
-/** A cluster of processes for one scenario, and the status of its witness. */
+/** Runs a cluster of real processes for one scenario, and checks the status of its witness. */
 import { printed } from "../backup/index.ts";
 import { type ClusterMember, type ClusterOptions, ProcessCluster } from "../harness/index.ts";
 
@@ -18,7 +18,7 @@ export async function withCluster(
   }
 }
 
-/** Waits until `etcdctl witness status` matches at a member. */
+/** Waits until the output of `etcdctl witness status` on a member matches `pattern`. */
 export function expectStatus(member: ClusterMember, pattern: RegExp): Promise<void> {
   return printed(member.endpoint, "witness status", pattern);
 }

@@ -100,7 +100,7 @@ async function promote(world: OperatorWorld): Promise<void> {
   world.production = site;
 }
 
-/** Makes production's timeline the default, if it has one with a snapshot. */
+/** Makes the production cluster's backup timeline the default one, if it has a timeline that contains a snapshot. */
 export async function chooseProduction(world: OperatorWorld): Promise<void> {
   const status = world.production.members
     .map((member) => member.backupStatus()!)

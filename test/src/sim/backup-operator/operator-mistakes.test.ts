@@ -53,7 +53,7 @@ test("a restore defaults to production's timeline, not a restore drill's, even i
   assert.match(readingOf((await world.archive.restore()).state).value, /^production/);
 });
 
-test("the timeline of a restore drill is a side branch even if the first heartbeat that notifies production of it is lost", async () => {
+test("a restore drill's timeline is a side branch even if the first heartbeat that announces the drill to production is lost", async () => {
   const { world, act, standings } = await fixture();
   const { objects } = world.archive;
   const set = objects.set.bind(objects);
@@ -119,7 +119,7 @@ test("a leader without the backup key reports that it is missing, and another me
   assert.deepEqual(readingOf((await world.archive.restore()).state), readingOf(production.members[0]!));
 });
 
-test("a backup key rotation keeps the timeline and its restore points, and a replica without the new key reports that", async () => {
+test("a backup key rotation keeps the timeline and its restore points, and a replica without the new key reports the missing key", async () => {
   const { world, production, idle, write, act, standings } = await fixture();
   const replica = await act("add a replica");
   const { replica: role } = replica.members[0]!;

@@ -22,7 +22,7 @@ export class OperatorWorld implements Surroundings {
   readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
   readonly sites: Site[] = [];
-  /** The number of healthy statuses that were checked. */
+  /** The number of backup and replica statuses that reported no problem, and were checked for accuracy. */
   readonly checked = { backups: 0, replicas: 0 };
   /** The IDs of all encryption keys that the operator has created, newest first. Empty if the run uses no encryption. */
   keys: readonly string[];
@@ -42,7 +42,7 @@ export class OperatorWorld implements Surroundings {
     return site;
   }
 
-  /** Returns one of the items, or undefined if there is none. */
+  /** Returns a random item, or undefined if the list is empty. */
   pick<Item>(items: readonly Item[]): Item | undefined {
     return items[this.random.below(Math.max(1, items.length))];
   }

@@ -1,4 +1,7 @@
-/** Runs a sample of the operator model, and checks that it detects a restore that simply picks the newest timeline. */
+/**
+ * Runs a few seeds of the backup operator model, and checks that the model detects a faulty restore that simply picks the newest
+ * timeline.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryArchive } from "@etcd-ts/server/testing";

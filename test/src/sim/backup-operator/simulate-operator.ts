@@ -1,6 +1,7 @@
 /**
- * The operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive. After
- * every action, each healthy status must be accurate. At the end the operator cleans up, and production's status must become healthy.
+ * The backup operator model: a seeded sequence of `operatorActions` on real members with fake clocks, disks, networks and archive.
+ * After every action, each backup status that reports no error must be accurate. At the end the operator cleans up, and the
+ * production cluster's status must become healthy.
  */
 
 import type { MemoryArchive } from "@etcd-ts/server/testing";
@@ -18,9 +19,9 @@ export interface OperatorVerdict {
   readonly checked: OperatorWorld["checked"];
 }
 
-/** Changes that a test makes to a seed's run. */
+/** Options with which a test overrides parts of a run that the seed would otherwise determine. */
 export interface OperatorOptions {
-  /** The actions to run in place of the seeded ones. */
+  /** The names of the actions to run, in place of those that the seed would choose. */
   readonly script?: readonly string[];
   /** The archive to use in place of an empty one. */
   readonly archive?: MemoryArchive;
@@ -28,10 +29,13 @@ export interface OperatorOptions {
 }
 
 const actionCount = 6;
-/** The documented number of upload intervals until every status reflects an operator's action, including a new cluster's election. */
+/**
+ * The documented number of upload intervals within which every backup status reflects an operator's action. It includes the time
+ * for a new cluster's election.
+ */
 const noticeIntervals = 20;
 
-/** Runs and checks one seed. */
+/** Runs the backup operator model with one seed, and returns the result of its checks. */
 export async function simulateOperator(
   seed: number,
   { script, archive, mutation }: OperatorOptions = {},

@@ -1,4 +1,7 @@
-/** One cluster of the operator model: production, a drill, a clone or a replica. Sites share only the clock and the archive. */
+/**
+ * One cluster of the backup operator model: production, a restore drill, a clone or a replica. Sites share only the clock and the
+ * archive.
+ */
 
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { type Backend, type Member, type PeerIdentity, silentLogger, startMember } from "@etcd-ts/server";
@@ -47,7 +50,7 @@ export interface Reading {
   readonly value: string;
 }
 
-/** The upload interval of every site. */
+/** The backup upload interval of every site. */
 export const intervalMs = 200;
 const text = (value: string) => new TextEncoder().encode(value);
 const key = text("k");
@@ -62,7 +65,10 @@ export function readingOf({ store }: Pick<Member, "store">): Reading {
 export class Site {
   readonly name: string;
   readonly hosts: Host[];
-  /** The values that this site's history may hold: inherited ones, and those that were sent to it. */
+  /**
+   * The values that this site's history may contain: those that it inherited from the site that it was copied from, and those that
+   * clients sent to it.
+   */
   readonly values = new Set([""]);
   /** The acknowledged writes, oldest first. */
   readonly acknowledged: { readonly revision: number; readonly atMs: number }[] = [];
@@ -103,7 +109,7 @@ export class Site {
     for (const value of other.values) this.values.add(value);
   }
 
-  /** Creates the data directory of a single host, as `etcdutl snapshot restore` does. */
+  /** Creates the data directory of this site's only host, as `etcdutl snapshot restore` does. `fill` writes the restored store. */
   async restore(fill: (backend: Backend) => Promise<number>): Promise<void> {
     const [host] = this.hosts as [Host];
     await restoreMember(this.#storagePorts(host), { ...this.#options(host), revisionBump: 1_000 }, fill);

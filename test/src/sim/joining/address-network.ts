@@ -19,10 +19,10 @@ const requestTimeoutMs = 5_000;
 /** The shared state of the simulated network: the listening processes by URL, the current partition and the packet loss rate. */
 export class AddressNetwork {
   readonly ends = new Map<string, ProcessEnd>();
-  /** The URLs on one side of the partition. */
+  /** The URLs on one side of the network partition. All other URLs are on the other side. */
   isolated: ReadonlySet<string> = new Set();
   lossPerMille = 0;
-  /** Called at each step of a join request, so that a fault can strike there. */
+  /** Called at each step of a join request, so that a fault can be injected there. */
   onStep: (from: ProcessEnd, to: ProcessEnd) => void = () => {};
   readonly random: Random;
 
@@ -41,7 +41,7 @@ export class AddressNetwork {
   }
 }
 
-/** The peer listener, the peer client and, after `open`, the peer transport of one process. */
+/** One process's endpoint on the simulated network. It is the peer listener, the peer client and, after `open`, the peer transport. */
 export class ProcessEnd implements PeerNetwork {
   readonly url: string;
   self: PeerIdentity | undefined;
@@ -145,7 +145,7 @@ export class ProcessEnd implements PeerNetwork {
     return response ?? { status: 503, headers: {}, body: new Uint8Array(0) };
   }
 
-  /** Resolves after a delay that is sometimes long, or never if the packet is lost. */
+  /** Simulates one packet to `url`. Resolves after a delay that is sometimes long, or never if the packet is lost. */
   #travel(url: string): Promise<void> {
     const network = this.#network;
     const isSlow = network.lossPerMille > 0 && network.random.below(8) === 0;

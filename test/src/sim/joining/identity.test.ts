@@ -8,7 +8,7 @@ import { dataDir } from "../operations/volume.ts";
 
 const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
 
-/** A running cluster with `--join`, and the steps that the tests share. */
+/** A simulated cluster whose members use `--join`, with helper methods for these tests. */
 class Site extends OperationsWorld {
   readonly log: string[] = [];
 
@@ -132,7 +132,7 @@ test("after etcdutl rejoin --keep-data, a refused clone takes over as the member
   await site.waits(original, "reverted");
 });
 
-test("the clones of a whole cluster do not start, including one whose original is down", async () => {
+test("no member starts on a clone of a whole cluster's disks, not even a member whose original is down", async () => {
   const site = await Site.start();
   const clones = site.machines.map((machine) => site.clone(machine));
   site.machines[0]!.stop();
@@ -167,7 +167,7 @@ for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
   });
 }
 
-/** Returns a cluster that grew from one member, whose `--join` still lists only itself. That member is stopped. */
+/** Returns a cluster that grew from a single member. That first member's `--join` still lists only itself, and it is stopped. */
 async function grownCluster() {
   const site = await Site.start({ size: 1 });
   const first = site.leader;
@@ -200,7 +200,7 @@ test("a member that bootstrapped while its former peers were down stops when one
   assert.ok(first.member?.isLeader);
 });
 
-test("a cluster of one that reuses the address of another cluster's dead member keeps serving", async () => {
+test("a single-member cluster that reuses the address of another cluster's dead member keeps serving", async () => {
   const site = await Site.start();
   const other = site.stranger("other");
   other.flags = () => [`--join=${other.peerUrl}`, "--bootstrap-expect=1"];
@@ -267,7 +267,7 @@ test("a member that the leader removed as dead joins again when it reconnects, w
 });
 
 for (const how of ["while it runs", "while it is down", "with etcd leave"]) {
-  test(`a member that an operator removes ${how} stays out until etcdutl rejoin`, async () => {
+  test(`a member that an operator removes ${how} stays out of the cluster until etcdutl rejoin is run`, async () => {
     const site = await Site.start();
     const [removed] = site.followers;
     const { memberId } = removed.member!;

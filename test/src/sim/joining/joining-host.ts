@@ -52,10 +52,10 @@ export class JoiningHost {
   /** The options of this host, which override the options that all hosts share. */
   options: Partial<JoiningOptions> = {};
   disk: FakeDisk;
-  /** The backends by member ID, which stand for the `store` folders on the disk. */
+  /** The backend stores by member ID. They simulate the `store` folders on the disk. */
   stores = new Map<bigint, MemoryDisk>();
   process: { clock: LifeClock; end: ProcessEnd; options: JoiningOptions; member?: Member } | undefined;
-  /** The message with which the last start was refused. */
+  /** The error message with which the member last refused to start. */
   refusal: string | undefined;
   readonly #world: HostSurroundings;
 
@@ -174,7 +174,7 @@ export class JoiningHost {
     };
     const openBackend = (path: string) => {
       if (clock.isOver) return new MemoryBackend({ disk: new MemoryDisk() });
-      // A recovery opens the current store before the member has a network.
+      // A quorum recovery opens the store before the member's ID is known to the network, so fall back to the newest store.
       const memberId = end.self?.memberId ?? [...this.stores.keys()].at(-1)!;
       if (!this.stores.has(memberId)) {
         this.stores.set(memberId, new MemoryDisk());

@@ -1,4 +1,7 @@
-/** The hosts of one run of the joining model, the passing of time, a writing client, and the invariants that hold at every moment. */
+/**
+ * The state of one run of the joining model: its hosts, the clock, a client that writes, and the invariants that must hold at
+ * every moment.
+ */
 
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member, PeerIdentity } from "@etcd-ts/server";
@@ -19,7 +22,7 @@ import { type HostSurroundings, JoiningHost } from "./joining-host.ts";
 const stepMs = 50;
 /** The number of microtask turns to await after each step of the clock, so that pending promises settle. */
 const hopsMax = 40;
-/** The time that a leader may take to notice that a member has failed. */
+/** Maximum time that a leader may take to notice that a member has failed. */
 const noticeMs = 4_000;
 const text = (value: string) => new TextEncoder().encode(value);
 
@@ -31,15 +34,15 @@ export class JoiningWorld implements HostSurroundings {
   readonly complaints: string[] = [];
   readonly excuses = new Excuses();
   mutation: ProcessMutation | undefined;
-  /** The hosts that all others list in `--join`. */
+  /** The hosts that every other host lists in its `--join` flag. */
   readonly hosts: JoiningHost[] = [];
-  /** Hosts that no other host lists. */
+  /** Hosts that no other host lists in `--join`. */
   readonly strays: JoiningHost[] = [];
-  /** The acknowledged writes, each with a log index at or after its own. */
+  /** The acknowledged writes. `index` is the write's log index, or a later one. */
   acknowledged: { readonly key: string; readonly clusterId: bigint; readonly index: number }[] = [];
   /** The members that the operator has asked to leave. */
   readonly leaving = new Set<bigint>();
-  /** How often each automatic action was taken. */
+  /** Number of times that each automatic action was taken, by name. */
   readonly actions: Record<string, number> = {};
   /** The flags that all hosts have, apart from `--join`. */
   options: Partial<JoiningOptions> = { heartbeatMs: 200, snapshotCount: 40, snapshotCatchupEntries: 10 };
@@ -47,10 +50,10 @@ export class JoiningWorld implements HostSurroundings {
   print: ((line: string) => void) | undefined;
   /** Called before each step of the clock. */
   onStep: () => void = () => {};
-  /** The leader of each cluster and term. */
+  /** Map from a cluster and term to the member ID of that term's leader. */
   readonly leaders = new Map<string, bigint>();
   readonly #clusterIds = new Set<bigint>();
-  /** The disk on which each member ID last ran, identified by its map of stores. */
+  /** Map from member ID to the disk on which that member last ran. A disk is identified by its `JoiningHost.stores` object. */
   readonly #disks = new Map<bigint, unknown>();
   /** When each leader was last connected to each member, and when it was last disconnected. */
   readonly #links = new Map<string, { upMs: number; downMs: number }>();
@@ -72,14 +75,14 @@ export class JoiningWorld implements HostSurroundings {
     return `http://h${this.#urlCount++}:2380`;
   }
 
-  /** Adds a host, which the others list from their next start on. */
+  /** Adds a host. The other hosts list it in `--join` from their next start on. */
   addHost(): JoiningHost {
     const host = new JoiningHost(this, { name: `m${this.hosts.length}`, url: this.newUrl() });
     this.hosts.push(host);
     return host;
   }
 
-  /** Adds a host that the others do not list. */
+  /** Adds a host that the other hosts do not list in `--join`. */
   addStray(name: string): JoiningHost {
     const host = new JoiningHost(this, { name, url: this.newUrl() });
     this.strays.push(host);
@@ -92,7 +95,7 @@ export class JoiningWorld implements HostSurroundings {
   }
 
   optionsOf(): Partial<JoiningOptions> {
-    // Like the pods of a StatefulSet, hosts that were asked to leave join again.
+    // Set `replicas` to the number of hosts, so that a host that was asked to leave joins again, like a pod of a StatefulSet.
     const urls = this.hosts.map(({ url }) => url);
     return { ...this.options, join: { urls, bootstrapExpect: urls.length, replicas: urls.length } };
   }

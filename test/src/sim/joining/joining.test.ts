@@ -64,7 +64,7 @@ test("members with the same name do not bootstrap", async () => {
   assert.deepEqual(world.members, []);
 });
 
-test("a wiped majority forms no second cluster, whether the survivor is down or up", async () => {
+test("a majority with wiped disks does not bootstrap a second cluster, whether the remaining member is down or up", async () => {
   const { world, hosts, logged } = await clusterOf(3);
   hosts[2].kill();
   for (const host of hosts.slice(0, 2)) {
@@ -153,7 +153,7 @@ test("a member that needs a snapshot updates its URL first, so that the snapshot
   assert.equal(world.missingKey(hosts[2].member!), undefined);
 });
 
-test("a copy of a running member's disk does not start", async () => {
+test("a member does not start on a copy of a running member's disk", async () => {
   const { world, hosts, waitFor } = await clusterOf(3);
   const copy = world.addStray("m1");
   copy.disk = hosts[1].disk.copy();
@@ -264,7 +264,7 @@ test("quorum recovery on all members at once does not split the cluster", async 
   assert.ok((world.actions["recover-quorum"] ?? 0) <= 1);
 });
 
-test("a recovery requested while the member waits to start is canceled by that start, and has no effect on the next", async () => {
+test("a quorum recovery requested while the member waits to start is canceled by that start, and does not affect the next start", async () => {
   const { world, hosts, logged, converge } = await clusterOf(3);
   hosts[0].kill();
   const lock = await hosts[0].disk.lockDirectory(dataDir);

@@ -1,7 +1,7 @@
 /**
- * The operator model of joining: hosts with `--join` and `--bootstrap-expect` suffer a seeded sequence of faults, on real members with
- * the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop, and the cluster must converge with
- * every acknowledged write. The operator steps in only if the disks of half the voters are gone.
+ * The operator model of joining: hosts with `--join` and `--bootstrap-expect` undergo a seeded sequence of faults, on real members
+ * with the real autopilot. `JoiningWorld` checks the invariants throughout. At the end the faults stop, and the cluster must
+ * converge with every acknowledged write. The operator intervenes only if at least half of the voters have lost their disks.
  */
 
 import type { Member } from "@etcd-ts/server";
@@ -80,7 +80,10 @@ const faults: Readonly<Record<string, (world: JoiningWorld, host: JoiningHost) =
   },
 };
 
-/** Runs and checks one seed. `prepare` can change the world first, for example to print its log. */
+/**
+ * Runs the joining model with one seed, and returns the result of its checks. `prepare` can change the world first, for example to
+ * print its log.
+ */
 export async function simulateJoining(seed: number, prepare?: (world: JoiningWorld) => void): Promise<JoiningVerdict> {
   const world = createWorld(seed);
   prepare?.(world);

@@ -10,7 +10,7 @@ import { LeaseRecord, leasesOf } from "./leases.ts";
 import { endOf, errorOf } from "./outcome.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** Facts from other checks that leases are compared with. */
+/** The results of other checks, against which the lease calls are checked. */
 export interface LeaseFacts {
   readonly model: KeyModel;
   readonly authors: Authors;
@@ -21,7 +21,10 @@ export interface LeaseFacts {
 
 /** Maximum number of seconds that a leader change adds to a lease's remaining TTL, including the delay that spreads out expiries. */
 const extensionSeconds = 2;
-/** Maximum number of observations by which a TimeToLive response may precede the first observation of the revision it reflects. */
+/**
+ * Tolerance, in sequence numbers: a TimeToLive response may reflect a revision that clients first see at most this long after it
+ * returns.
+ */
 const slackSightings = 50;
 
 /** Checks the lifecycle of every lease, and returns the violations. */
@@ -86,7 +89,10 @@ class LeaseCheck {
     if (!this.#mayHold(call, keys)) this.#complain(call, `names keys ${keys}, which it did not hold at the time`);
   }
 
-  /** Returns whether the lease had `keys` at some time during the call. Ignores the header's revision, which may be a follower's. */
+  /**
+   * Returns whether the lease had `keys` at some time during the call. Ignores the header's revision, which may be that of a
+   * lagging follower.
+   */
   #mayHold({ calledAt, returnedAt, request }: Call<"timeToLive">, keys: string): boolean {
     const { model, timeline } = this.#facts;
     for (let revision = timeline.seenBefore(calledAt); revision <= model.latest; revision++) {

@@ -1,6 +1,6 @@
 /**
- * Checks real-time order: every later request sees a revision that was reported, and no revision is reported before its write was
- * sent. Revisions order all writes, so together with the check of each response's content this proves linearizability.
+ * Checks real-time order: once a revision has been reported, every later request sees it, and no revision is reported before its
+ * write was sent. Revisions order all writes, so together with the check of each response's content this proves linearizability.
  */
 import type { AnyCall, History } from "../history.ts";
 import type { Authors } from "./check-writes.ts";
@@ -38,7 +38,7 @@ export function checkOrder(history: History, { authors }: Authors, timeline: Tim
   return [...complaints, ...checkLives(history)];
 }
 
-/** Checks that the revision of one process run never decreases, across all clients. */
+/** Checks that the revision in the responses of one server process never decreases, across all clients. */
 function checkLives({ calls }: History): string[] {
   const complaints: string[] = [];
   const lives = groupBy(calls.filter(hasRevision), ({ host, life }) => `${host}/${life}`);

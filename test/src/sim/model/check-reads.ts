@@ -10,7 +10,7 @@ import type { KeyModel } from "./key-model.ts";
 import { errorOf } from "./outcome.ts";
 import type { Timeline } from "./timeline.ts";
 
-/** Facts from other checks that reads are compared with. */
+/** The results of other checks, against which the reads are checked. */
 export interface ReadFacts {
   readonly model: KeyModel;
   readonly timeline: Timeline;

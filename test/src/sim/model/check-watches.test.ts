@@ -30,7 +30,7 @@ function complaintsOf(told: readonly SeenEvent[], everything = [put("b"), deleti
   return checkWatches(history, { model: buildModel(observer), compactions: new Compactions(history) });
 }
 
-test("checkWatches() lets a watch that filters deletes miss a put whose key was deleted in the same, compacted revision", () => {
+test("checkWatches() allows a watch that filters out deletes to miss a put if the same, compacted revision also deleted the key", () => {
   assert.deepEqual(complaintsOf([put("c")]), []);
   assert.deepEqual(complaintsOf([put("b"), put("c")]), []);
   assert.deepEqual(complaintsOf([], [put("b"), deletion("b")]), []);

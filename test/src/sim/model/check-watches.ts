@@ -1,7 +1,7 @@
 /**
- * Checks the guarantees of every watch: each matching event from its start revision on, once, in order, grouped by
- * revision and with the right previous version; progress only after the events that it covers; a reconnect resumes
- * exactly where the last stream ended; or else an explicit cancellation because of compaction.
+ * Checks the guarantees of every watch. It must deliver each matching event from its start revision on, once, in order, grouped by
+ * revision and with the right previous version. A progress notification must come after the events that it covers. A reconnect
+ * must resume exactly where the last stream ended. The only alternative is an explicit cancellation because of a compaction.
  */
 import type { History, SeenEvent, Told, WatchLog } from "../history.ts";
 import { isAlike } from "./alike.ts";
@@ -9,7 +9,7 @@ import { show } from "./answers.ts";
 import type { Compactions } from "./compactions.ts";
 import { isWithin, type KeyModel } from "./key-model.ts";
 
-/** Facts from other checks that watches are compared with. */
+/** The results of other checks, against which the watch events are checked. */
 export interface WatchFacts {
   readonly model: KeyModel;
   readonly compactions: Compactions;
@@ -29,7 +29,10 @@ class WatchCheck {
   readonly #complaints: string[] = [];
   /** The next revision that the watcher must receive. It has received every matching event of the earlier revisions. */
   #position = 0;
-  /** Expected events that a later event of the same key and revision superseded, whether or not this watch receives that one. */
+  /**
+   * The expected events that were superseded by a later event for the same key in the same revision, whether or not this watch
+   * receives the later event.
+   */
   readonly #undone = new WeakSet<SeenEvent>();
 
   constructor(log: WatchLog, facts: WatchFacts) {

@@ -19,7 +19,7 @@ import type { Timeline } from "./timeline.ts";
  */
 export type Author = WriteCall | { readonly kind: "expiry"; readonly lease: bigint; readonly isCertain: boolean };
 
-/** The author of each revision, and violations for revisions that have none. */
+/** The call or lease expiry that caused each revision, and violations for the revisions that have no such cause. */
 export interface Authors {
   readonly authors: ReadonlyMap<number, Author>;
   readonly complaints: readonly string[];
@@ -113,7 +113,7 @@ class AuthorFinder implements Authors {
     return found;
   }
 
-  /** Returns the lease whose keys are exactly those that a revision deletes. */
+  /** Returns the ID of the lease whose keys are exactly those that a revision deletes, or undefined if there is no such lease. */
   #expiredLease(revision: number): bigint | undefined {
     const events = this.#model.events(revision);
     const before = this.#model.at(revision - 1);

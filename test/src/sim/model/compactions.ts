@@ -1,4 +1,7 @@
-/** Tracks which revisions were compacted when: certainly once a compaction was acknowledged, and possibly once it was requested. */
+/**
+ * Tracks which revisions were compacted at each time. A revision is possibly compacted once a compaction has been requested, and
+ * certainly compacted once the compaction has been acknowledged.
+ */
 import type { Call, History } from "../history.ts";
 import { endOf } from "./outcome.ts";
 
@@ -10,12 +13,12 @@ export class Compactions {
     this.#calls = history.calls.filter((call) => call.kind === "compact") as Call<"compact">[];
   }
 
-  /** Returns the revision that was certainly compacted by time `at`. */
+  /** Returns the highest revision that had certainly been compacted by the sequence number `at`. */
   certain(at: number): number {
     return this.#highest((call) => endOf(call as never) === "done" && call.returnedAt < at);
   }
 
-  /** Returns the revision that may have been compacted by time `at`. */
+  /** Returns the highest revision that may have been compacted by the sequence number `at`. */
   possible(at: number): number {
     return this.#highest((call) => endOf(call as never) !== "refused" && call.calledAt < at);
   }

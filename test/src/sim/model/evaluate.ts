@@ -17,7 +17,7 @@ import { textOf } from "../build-request.ts";
 import type { Kv } from "../history.ts";
 import { isWithin, type State } from "./key-model.ts";
 
-/** A change of one key. A missing key-value pair means a deletion. */
+/** A change of one key. `kv` is undefined for a deletion. */
 export interface Change {
   readonly key: string;
   readonly kv: Kv | undefined;
@@ -30,7 +30,7 @@ export interface RangeAnswer {
   readonly count: number;
 }
 
-/** The expected responses to the operations of a transaction. */
+/** The expected response to one operation of a transaction. */
 export type OperationAnswer =
   | { readonly range: RangeAnswer }
   | { readonly put: Kv | undefined }
@@ -60,7 +60,7 @@ export function evaluateRange(state: State, request: RangeRequest): RangeAnswer 
   return { kvs, more: ordered.length > limit, count: all.length };
 }
 
-/** A mutable copy of a state, which records its changes. */
+/** A mutable copy of the key space, which records the changes that are made to it. */
 export class Draft {
   readonly state: Map<string, Kv>;
   readonly changes: Change[] = [];
@@ -102,7 +102,10 @@ export class Draft {
     for (const kv of [...this.#ordered().values()]) if (kv.lease === lease) this.#set(kv.key, undefined);
   }
 
-  /** Applies a transaction. Returns undefined if it cannot be applied in this state. */
+  /**
+   * Applies a transaction, and returns its response, or undefined if it cannot be applied in this state. Its compares are
+   * evaluated against `decidedIn`.
+   */
   txn(request: TxnRequest, decidedIn: State = new Map(this.state)): TxnReply | undefined {
     const succeeded = request.compare.every((compare) => holds(decidedIn, compare));
     const answers: OperationAnswer[] = [];

@@ -5,7 +5,7 @@
  */
 import type { Kv, SeenEvent } from "../history.ts";
 
-/** Live keys at a revision, in key order. */
+/** The keys that exist at one revision, in key order. */
 export type State = ReadonlyMap<string, Kv>;
 
 /** The expected keys and events of every revision. */
@@ -38,7 +38,7 @@ export class KeyModel {
     return this.#revisions.get(revision) ?? [];
   }
 
-  /** Live keys at a revision. */
+  /** Returns the keys that exist at a revision. */
   at(revision: number): State {
     return this.#states[Math.min(revision, this.latest)]!;
   }

@@ -27,27 +27,30 @@ export class LeaseRecord {
     return this.#grants.find((call) => endOf(call) === "done")?.response?.ttl;
   }
 
-  /** Returns whether the lease was certainly granted before `at`, even if it has ended since. */
+  /** Returns whether the lease was certainly granted before the sequence number `at`, even if it has ended since. */
   grantedBefore(at: number): boolean {
     return this.#grants.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Returns whether the lease can have been granted before `at`. */
+  /** Returns whether the lease may have been granted before the sequence number `at`: a grant was sent earlier and was not refused. */
   askedForBefore(at: number): boolean {
     return this.#grants.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
 
-  /** Returns whether a client may have revoked the lease before `at`. */
+  /** Returns whether a client may have revoked the lease before the sequence number `at`. */
   maybeRevokedBefore(at: number): boolean {
     return this.#revokes.some((call) => endOf(call) !== "refused" && call.calledAt < at);
   }
 
-  /** Returns whether the lease had certainly ended before `at`. */
+  /** Returns whether the lease had certainly expired or been revoked before the sequence number `at`. */
   overBefore(at: number): boolean {
     return this.expiredAt < at || this.#revokes.some((call) => endOf(call) === "done" && call.returnedAt < at);
   }
 
-  /** Returns the time until which the lease must live, given its grants and the renewals acknowledged by `calledBefore`. */
+  /**
+   * Returns the time until which the lease must not expire, given its grants and the renewals that were acknowledged before the
+   * sequence number `calledBefore`.
+   */
   livesUntilMs(calledBefore = Number.POSITIVE_INFINITY): number {
     const granted = this.#grants
       .filter((call) => endOf(call) !== "refused")

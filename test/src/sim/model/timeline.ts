@@ -12,7 +12,7 @@ interface Sighting {
 /** All observations of revisions, in chronological order. */
 export class Timeline {
   readonly #observations: Sighting[];
-  /** The highest revision seen up to and including the observation at the same index. */
+  /** The highest revision seen up to and including the observation at the same position in `#observations`. */
   readonly #highest: number[] = [];
 
   constructor(history: History) {
@@ -24,7 +24,7 @@ export class Timeline {
     }
   }
 
-  /** Returns the highest revision that any client had seen before `at`. */
+  /** Returns the highest revision that any client had seen before the sequence number `at`. */
   seenBefore(at: number): number {
     let low = 0;
     let high = this.#observations.length;
@@ -36,7 +36,7 @@ export class Timeline {
     return low === 0 ? 1 : this.#highest[low - 1]!;
   }
 
-  /** Returns when a client first saw this revision or a later one. */
+  /** Returns the sequence number at which a client first saw this revision or a later one, or Infinity if none did. */
   firstSeen(revision: number): number {
     let low = 0;
     let high = this.#highest.length;

@@ -1,10 +1,10 @@
-/** Verifies what `doctor` reports with writes, failures and restores. No other fault starts or ends during a check. */
+/** Verifies the claims of `doctor` by running writes, machine failures and restores. No other fault starts or ends during a check. */
 import type { Diagnosis } from "@etcd-ts/server";
 import type { Machine } from "./machine.ts";
 import { historyOf, type OperationsWorld } from "./operations-world.ts";
 import { Terminal } from "./terminal.ts";
 
-/** The default timeout of `etcdctl`. */
+/** Maximum time that a write may take. It is the default timeout of `etcdctl`. */
 const writeMsMax = 5_000;
 const failoverMsMax = 20_000;
 const backupMsMax = 70_000;
@@ -25,7 +25,10 @@ export async function checkDoctor(world: OperationsWorld): Promise<Diagnosis> {
   return diagnosis;
 }
 
-/** Checks that a write commits at every voter, and that writes still commit after `failuresTolerated` machines have failed. */
+/**
+ * Verifies an OK from `doctor`: a write must commit at every voter, and writes must still commit after `failuresTolerated`
+ * machines have failed.
+ */
 export async function checkOk(world: OperationsWorld, { failuresTolerated }: Diagnosis): Promise<void> {
   world.count("OK diagnoses");
   const survivors = world.machines.filter(({ process, member }) => process?.isListening && !member?.isLearner);
@@ -70,7 +73,7 @@ export async function checkBackup(world: OperationsWorld): Promise<void> {
   world.complain(`doctor says ok, but the backup lacks the acknowledged write ${write}`);
 }
 
-/** Returns the machines that commit a write as leaders, if several claim to lead. */
+/** If several of the machines claim to be the leader, returns those of them that can commit a write. Otherwise returns an empty array. */
 async function committingLeaders(world: OperationsWorld, machines: readonly Machine[]): Promise<Machine[]> {
   const leaders = machines.filter(({ member }) => member?.isLeader);
   if (leaders.length < 2) return [];

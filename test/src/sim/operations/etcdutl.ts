@@ -1,4 +1,7 @@
-/** The `etcdutl` commands that can discard data, on a simulated machine. Each records in the `Ledger` the data loss that it reports. */
+/**
+ * Runs the `etcdutl` commands that can discard data on a simulated machine. Each function records in the `Ledger` the data loss
+ * that its command reports.
+ */
 import { silentLogger } from "@etcd-ts/server";
 import { type RecoveryResult, requestRecovery, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "./machine.ts";

@@ -1,6 +1,6 @@
 /**
- * The faults and mistakes of the operations model. Faults last until `heal`, so they accumulate. An incident is skipped where no
- * software could handle it safely; a comment there gives the reason.
+ * The faults and operator mistakes of the operations model. Faults last until `heal` is called, so they accumulate. An incident is
+ * skipped in states in which no software could handle it safely; a comment at each skip gives the reason.
  */
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";
@@ -31,14 +31,17 @@ const refusedClone: Excuse = {
   message: /is a copy|is running under the name|missing from --initial-advertise-peer-urls/,
 };
 
-/** A member that returns after its clone has taken its place lacks the clone's entries, or finds the clone running. */
+/**
+ * A tolerated exit: a member that returns after its clone has taken its place either lacks the clone's entries, or finds the clone
+ * running.
+ */
 const displacedOriginal: Excuse = {
   name: "exit of an original whose clone has served in its place",
   errorClass: Error,
   message: /was reverted|is a copy|is running under the name/,
 };
 
-/** The incidents by name. Each gets a random machine of production. */
+/** The faults and operator mistakes, by name. Each function is called with a random production machine. */
 export const incidents = {
   crash: (world, machine) => machine.crash({ isPowerCut: world.oneIn(2) }),
   outage: (world, machine) => machine.stop({ isPowerCut: world.oneIn(2) }),
@@ -105,7 +108,10 @@ async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void>
   if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
 }
 
-/** Copies a disk, sends writes, then reverts to the copy. At random, one other member misses the writes, and the others crash. */
+/**
+ * Copies a machine's disk, sends writes, then reverts the disk to the copy. In some runs one other member misses the writes, and
+ * in some runs the remaining members crash.
+ */
 async function revertDisk(world: OperationsWorld, machine: Machine): Promise<void> {
   const image = machine.volume.copy();
   const others = world.machines.filter((other) => other !== machine);
@@ -126,8 +132,8 @@ async function revertDisk(world: OperationsWorld, machine: Machine): Promise<voi
 }
 
 /**
- * Restarts a member on an empty disk without `--join`, so that it keeps its ID. Either all other members have its writes, or the
- * witness has recorded that it ran alone.
+ * Restarts a member on an empty disk without `--join`, so that it keeps its ID. Beforehand, it ensures that either all other
+ * members have the member's writes, or the witness has recorded that the member ran alone.
  */
 async function returnEmpty(world: OperationsWorld, machine: Machine): Promise<void> {
   if (!(await becomesRedundant(world))) return;
@@ -157,7 +163,10 @@ function swapAddresses(world: OperationsWorld, machine: Machine): void {
   [machine.host, other.host] = [other.host, machine.host];
 }
 
-/** Acts as a scaling group: starts a machine with a new name, and then destroys an old one, or the new one if it does not get ready. */
+/**
+ * Acts as an autoscaling group: starts a machine with a new name, and then destroys the machine `old`. Destroys the new machine
+ * instead if it does not become ready, and sometimes at random.
+ */
 async function replaceMachine(world: OperationsWorld, old: Machine): Promise<void> {
   if (!world.features.joins) return;
   const fresh = world.addMachine();
@@ -180,8 +189,9 @@ function cloneCluster(world: OperationsWorld): Promise<void> {
 }
 
 /**
- * Starts a copy of each original on a new host. If the original is stopped or unreachable, its clone looks like a member that has moved,
- * and may take its place. So may the clone of a member that has been removed without knowing it: both may join again, and the first one does.
+ * Starts a copy of each original on a new host. If the original is stopped or unreachable, its clone looks like a member that has
+ * moved, and may take its place. The clone of a member that has been removed without knowing it may take its place too: both the
+ * original and the clone may join again, and whichever is first succeeds.
  */
 async function startClones(
   world: OperationsWorld,
@@ -205,7 +215,7 @@ async function startClones(
   await world.pass(startMs);
 }
 
-/** Returns whether a machine's member is at its recorded URL, and no leader has removed it. */
+/** Returns whether a machine's member runs at the peer URL that the membership lists for it, and no leader has removed it. */
 function isRecorded({ leaders }: OperationsWorld, { member, peerUrl }: Machine): boolean {
   if (member?.membership.member(member.memberId)?.peerUrls[0] !== peerUrl) return false;
   return !leaders.some((leader) => leader.member?.membership.isRemoved(member.memberId));
@@ -249,7 +259,7 @@ async function copyWitnessAndCut(world: OperationsWorld, machine: Machine): Prom
   world.storage.unmountCopies();
 }
 
-/** Runs `doctor` with the network connectivity of one machine, and then verifies its OK or follows its advice. */
+/** Runs `doctor` as if on the machine `site`. If it reports OK, checks that this is true; otherwise follows its advice. */
 async function consultDoctor(world: OperationsWorld, site: Machine): Promise<void> {
   const terminal = new Terminal(world, site);
   const diagnosis = await terminal.doctor();
@@ -265,7 +275,7 @@ async function misjudgePartition(world: OperationsWorld, site: Machine): Promise
   await checkDoctor(world);
 }
 
-/** All machines lose power just after a write, and only one comes back before the operator acts. */
+/** Cuts the power of all machines just after a write. Only `survivor` restarts before the operator runs `doctor`. */
 async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<void> {
   await world.commits(world.leaders, 1_000);
   for (const machine of world.machines) machine.stop({ isPowerCut: true });
@@ -275,7 +285,10 @@ async function loseOthers(world: OperationsWorld, survivor: Machine): Promise<vo
   await consultDoctor(world, survivor);
 }
 
-/** Runs `recover-quorum` by mistake, and starts the machine again after further writes. Half of the time all machines crash first. */
+/**
+ * Runs `recover-quorum` by mistake, and starts the machine again after further writes. In half of the runs, all machines crash
+ * before that start.
+ */
 async function forgetRequest(world: OperationsWorld, machine: Machine): Promise<void> {
   await recoverQuorum(world, { machine });
   await world.commits(world.machines, 5_000);
@@ -311,7 +324,7 @@ async function interruptRecovery(world: OperationsWorld, survivor: Machine): Pro
   survivor.crash({ isPowerCut: true });
 }
 
-/** All machines fail, and the operator recovers on an older image of one of them. Later its real disk turns up, and is mounted again. */
+/** Stops all machines, and recovers the cluster from an older disk image of `machine`. Later, mounts that machine's real disk again. */
 async function recoverOnImage(world: OperationsWorld, machine: Machine): Promise<void> {
   const image = machine.volume.copy();
   await world.commits([machine], 8_000);
@@ -339,7 +352,7 @@ async function removeLiveMember(world: OperationsWorld, { member }: Machine): Pr
 /** Reboots all machines without their backup share mounted, and checks that `doctor` does not wrongly report OK. */
 async function unmountBackup(world: OperationsWorld): Promise<void> {
   if (!world.features.hasBackup || !(await becomesRedundant(world))) return;
-  // Before the first upload, an empty mount point is indistinguishable from a new archive.
+  // Wait for the first upload, because before it an empty mount point is indistinguishable from a new archive.
   await world.pass(startMs);
 
   for (const { host } of world.machines) world.storage.unmounted.set(host, new Map());
@@ -348,7 +361,10 @@ async function unmountBackup(world: OperationsWorld): Promise<void> {
   if ((await checkDoctor(world)).status === "ok") await checkBackup(world);
 }
 
-/** Heals all faults, and returns whether the cluster is then redundant and commits on every machine. */
+/**
+ * Heals all faults. Returns whether all members then become healthy voters that do not depend on the witness, and each
+ * acknowledges a write.
+ */
 async function becomesRedundant(world: OperationsWorld): Promise<boolean> {
   heal(world);
   if (!(await world.until(() => world.isRedundant(), 8_000))) return false;

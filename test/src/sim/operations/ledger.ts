@@ -1,9 +1,10 @@
 /**
- * The first check of the operations model: no acknowledged write disappears without a command that announced the loss.
+ * The first check of the operations model: no acknowledged write disappears unless a command has announced the loss.
  *
- * Every write creates a key, so the keys of a member in revision order are its history. When a member acknowledges a write, its history
- * must hold all writes that were acknowledged before that one was sent. Otherwise there is a fork, which a command must have announced
- * at that very point. Even then, a volume gives up the writes that it has only if a person has accepted that.
+ * Every write creates a key, so the keys of a member in revision order are its history. When a member acknowledges a write, its
+ * history must contain all writes that were acknowledged before that write was sent. Otherwise the history has forked, and a
+ * command must have announced a loss at exactly that point. Even then, a member may discard the writes on its volume only if an
+ * operator has accepted that loss.
  */
 import type { Complain } from "../bugs.ts";
 import type { Excuses } from "../excuses.ts";
@@ -16,7 +17,7 @@ export interface Acknowledgement {
   readonly write: number;
   /** The log index of the write, or a later one. */
   readonly index: number;
-  /** The history of the member that acknowledged the write. */
+  /** The writes that the acknowledging member has applied, oldest first. */
   readonly history: History;
   /** The name of the member that acknowledged the write. */
   readonly name: string;
@@ -26,28 +27,28 @@ export interface Acknowledgement {
   readonly process?: object;
 }
 
-/** A command's statement that writes may be lost. */
+/** The data loss that an `etcdutl` command has reported as possible. */
 export interface Announcement {
-  /** The writes that the command has promised to keep. */
+  /** The numbers of the writes that the `etcdutl` command has promised to keep. */
   readonly kept: readonly number[];
   /** Whether the operator has also agreed that other members discard their writes. */
   readonly discardsOthers: boolean;
-  /** The volume that the command ran on, and the acknowledged writes in its WAL. */
+  /** The volume on which `etcdutl recover-quorum` ran, and the acknowledged writes in that volume's WAL. */
   readonly survivor?: { readonly volume: object; readonly writes: readonly number[] };
 }
 
-/** A fault that no member could notice in time. */
+/** A fault that no member could notice in time to prevent a fork of the history. */
 export interface BlindSpot {
-  /** The name under which the fault is counted, if it leads to a fork. */
+  /** The name under which the fault is counted if it causes the history to fork. */
   readonly name: string;
-  /** Returns whether the fault explains a fork of which one branch begins with this write. */
+  /** Returns whether the fault explains a history fork in which one branch begins with the write numbered `write`. */
   covers(write: number): boolean;
 }
 
 /** An event with a logical timestamp: `sentCount` is the number of writes that were sent before the event. */
 type Dated<Event> = Event & { readonly sentCount: number };
 
-/** The acknowledged writes and the announced losses of one run. */
+/** Records the acknowledged writes of one run, and the data losses that `etcdutl` commands have announced. */
 export class Ledger {
   readonly acknowledged: Dated<Acknowledgement>[] = [];
   readonly #announcements: Dated<Announcement>[] = [];
@@ -66,7 +67,10 @@ export class Ledger {
     this.#excuses = excuses;
   }
 
-  /** Whether a loss has been announced, or a blind spot has excused one. */
+  /**
+   * Whether the history may fork: a data loss has been announced, or a fault that no member could notice (`BlindSpot`) has excused
+   * a fork.
+   */
   get mayFork(): boolean {
     return this.#announcements.length > 0 || this.#used.size > 0;
   }
@@ -81,27 +85,30 @@ export class Ledger {
     return this.#sentCount++;
   }
 
-  /** Permits a fork whose branches share all kept writes, but no write that is sent from now on. */
+  /**
+   * Records an announced data loss. It permits a history fork whose branches share all writes in `announcement.kept`, but share no
+   * write that is sent after this call.
+   */
   announce(announcement: Announcement): void {
     this.#announcements.push({ ...announcement, sentCount: this.#sentCount });
   }
 
-  /** Permits the forks that a blind spot explains. */
+  /** Records a fault that no member could notice in time, so that the history forks that it explains are not reported as violations. */
   excuse(blindSpot: BlindSpot): void {
     this.#blindSpots.push(blindSpot);
   }
 
-  /** Allows the member on a volume to lose its writes, because an operator has chosen that. */
+  /** Allows the member on `volume` to lose its writes, because an operator has agreed to discard them. */
   release(volume: object): void {
     this.#lastByVolume.delete(volume);
   }
 
-  /** Notes that a person has removed the member on a volume, and then made it rejoin. */
+  /** Records that an operator has removed the member on `volume`, and then made it rejoin. */
   noteRemoval(volume: object): void {
     this.#removed.add(volume);
   }
 
-  /** Records a successful write, and complains if its member lacks an earlier one. */
+  /** Records an acknowledged write, and reports a violation if its member lacks an earlier acknowledged write. */
   acknowledge(acknowledgement: Acknowledgement): void {
     const { write, history, name, volume } = acknowledgement;
     const isMissing = (earlier: Acknowledgement) => !history.includes(earlier.write);
@@ -124,7 +131,10 @@ export class Ledger {
     this.#lastByVolume.set(volume, dated);
   }
 
-  /** Reports a member that has switched to the other branch of a fork, unless an operator agreed or an excuse applies. */
+  /**
+   * Reports a violation if a member has switched to the other branch of a fork, and so discarded an acknowledged write, unless an
+   * operator agreed to the loss or a known fault explains it.
+   */
   #checkDiscard({ write, name, volume, history, process }: Acknowledgement, next: Acknowledgement): void {
     if (this.#announcementsOf(history, next.history).some(({ discardsOthers }) => discardsOthers)) return;
 
@@ -138,7 +148,10 @@ export class Ledger {
     else this.#complain(`${name} has discarded the acknowledged write ${write}, and nobody agreed to that`);
   }
 
-  /** Returns whether a blind spot explains the fork between two histories, and counts it once. */
+  /**
+   * Returns whether a `BlindSpot` explains the fork between two histories. A blind spot is counted as an excuse the first time
+   * that it is used.
+   */
   #isInBlindSpot(left: History, right: History): boolean {
     const forkAt = left.findIndex((write, at) => right[at] !== write);
     const firstWrites = [left, right].flatMap((history) => history[forkAt] ?? []);
@@ -150,7 +163,10 @@ export class Ledger {
     return true;
   }
 
-  /** Returns the announcements that cover the fork between two histories, and counts each once. */
+  /**
+   * Returns the announced data losses that explain the fork between two histories. Each is counted as an excuse the first time
+   * that it is used.
+   */
   #announcementsOf(left: History, right: History): Announcement[] {
     const shared = left.filter((write, at) => right[at] === write);
     const covering = this.#announcements.filter(

@@ -1,6 +1,6 @@
 /**
- * Simulated HTTP connections between peer ports, on which the real peer transport runs. So headers, refusals, reconnects and timeouts are
- * those of a real member. A cut link drops packets silently, and an address without a process refuses connections.
+ * Simulates the HTTP connections between peer ports. The real peer transport runs on them, so headers, refusals, reconnects and
+ * timeouts are those of a real member. A cut link drops packets silently, and an address without a process refuses connections.
  */
 import type { Clock, Logger } from "@etcd-ts/server";
 import {
@@ -35,9 +35,9 @@ export function hostOf(url: string): string {
 export class LinkNetwork {
   readonly listeners = new Map<string, Listener>();
   readonly streams = new Set<Stream>();
-  /** The hosts on one side of the partition. */
+  /** The hosts on one side of the network partition. All other hosts are on the other side. */
   isolated: ReadonlySet<string> = new Set();
-  /** The hosts that reach nothing at all. */
+  /** The hosts that are disconnected from all other hosts and from the shared storage. */
   readonly unplugged = new Set<string>();
   readonly #clock: Clock;
 
@@ -52,7 +52,7 @@ export class LinkNetwork {
     return this.isolated.has(from) === this.isolated.has(to);
   }
 
-  /** Calls `arrive` when a packet that is sent now arrives. Packets keep their order. */
+  /** Calls `arrive` after the network latency, to simulate a packet that is sent now. Packets keep their order. */
   deliver(arrive: () => void): void {
     this.#clock.setTimer(latencyMs - (this.#clock.nowMs() % latencyMs), arrive);
   }
@@ -127,11 +127,11 @@ interface StreamRequest extends Pick<LinkRequest, "path" | "headers"> {
 class Stream {
   readonly route: Route;
   readonly #request: StreamRequest;
-  /** The reader's events that have not crossed the link yet. */
+  /** The events for the stream's reader that have not crossed the link yet. */
   readonly #backlog: (() => void)[] = [];
   #deadlineMs: number;
   #hasEnded = false;
-  /** Notifies the writer that the reader is gone. */
+  /** A callback that notifies the stream's writer that the reader has disconnected. */
   #detach: (() => void) | undefined;
 
   constructor(route: Route, request: StreamRequest) {

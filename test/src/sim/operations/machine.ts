@@ -32,7 +32,7 @@ export class Machine {
   flags: MachineSpec["flags"];
   volume: Volume;
   process: ServerProcess | undefined;
-  /** The errors with which the process may exit, because of what was done to this machine. */
+  /** The errors with which the process may exit without causing a violation, given the faults injected into this machine. */
   readonly expectedExits: Excuse[] = [];
   readonly #world: Surroundings;
   #isSupervised = false;
@@ -52,7 +52,7 @@ export class Machine {
     return this.process?.member;
   }
 
-  /** Whether a process has exited by itself on this volume, and none serves now. */
+  /** Whether a server process on this volume has exited by itself, and no process is listening now. */
   get hasExited(): boolean {
     return this.#hasExited && this.process?.isListening !== true;
   }

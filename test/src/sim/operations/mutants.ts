@@ -1,4 +1,4 @@
-/** Defects that the operations model must find. Each removes a safeguard that release 1.1.0 lacked. */
+/** Deliberate bugs that the operations model must detect. Each removes a safeguard that release 1.1.0 lacked. */
 import type { Member, MemberPorts } from "@etcd-ts/server";
 import type { ProcessMutation } from "../process-mutation.ts";
 
@@ -26,7 +26,7 @@ export function withoutIdentities(): ProcessMutation {
   };
 }
 
-/** Returns a mutation in which members count the vote of the member that holds the witness, even if it restarted with older data. */
+/** Returns a mutation in which members count the vote of the witness holder, even if the holder restarted with older data. */
 export function trustingHolders(): ProcessMutation {
   return {
     member: ({ cluster }) => {

@@ -1,4 +1,7 @@
-/** One run of the operations model: the production cluster with its features, other machines on its network, time, and a writing client. */
+/**
+ * The state of one run of the operations model: the production cluster with its features, the other machines on its network, the
+ * clock, and a client that writes.
+ */
 import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import type { Member } from "@etcd-ts/server";
 import { formatId, isFailure, type LogFields, SeededRandom } from "@etcd-ts/server/testing";
@@ -10,7 +13,7 @@ import { hostOf, LinkNetwork } from "./link-network.ts";
 import { Machine, type Surroundings } from "./machine.ts";
 import { backupUrl, SharedStorage, witnessUrl } from "./shared-storage.ts";
 
-/** The setup of the production cluster. */
+/** The size of the production cluster, and the features that it uses. */
 export interface Features {
   readonly size: number;
   /** Whether members are started with `--join` instead of `--initial-cluster`. */
@@ -28,12 +31,12 @@ const text = (value: string) => new TextEncoder().encode(value);
 /** The error that is thrown to end a run at its first violation. */
 export class RunFailedError extends Error {}
 
-/** Returns the key of a write, which can be recognized among the bytes of a WAL. */
+/** Returns the key that the write with this number puts. The key is distinctive enough to be found in the raw bytes of a WAL. */
 export function keyOf(write: number): string {
   return `write/${write}/`;
 }
 
-/** Returns the writes that a store holds. */
+/** Returns the numbers of the writes that a member's store contains, oldest first. */
 export function historyOf({ store }: Pick<Member, "store">): History {
   const result = store.range(RangeRequest.create({ key: text("write/"), rangeEnd: text("write0") }));
   if (isFailure(result)) throw new Error("the store cannot be read");
@@ -50,13 +53,13 @@ export class OperationsWorld extends World implements Surroundings {
   readonly storage = new SharedStorage(this.network);
   readonly complaints: string[] = [];
   readonly ledger = new Ledger((complaint) => this.complain(complaint), this.excuses);
-  /** The machines of production, which are the endpoints of its clients. */
+  /** The machines of the production cluster. Clients use them as endpoints. */
   readonly machines: Machine[] = [];
-  /** Clones and the machines of other clusters. */
+  /** The machines that are not part of production: clones, and the machines of other clusters. */
   readonly strangers: Machine[] = [];
-  /** The clones that have started while their originals were unreachable, and so count as moved disks. */
+  /** The clones that started while their originals were unreachable, and so are treated as members that have moved. */
   readonly unnoticedClones = new Set<Machine>();
-  /** How often each check and each command ran. */
+  /** Number of times that each check and each command ran, by name. */
   readonly counts: Record<string, number> = {};
   mutation: ProcessMutation | undefined;
   /** Receives the log of every machine and of the operator, if set. */
@@ -80,7 +83,7 @@ export class OperationsWorld extends World implements Surroundings {
     for (let count = 0; count < this.features.size; count++) this.addMachine();
   }
 
-  /** The machines of production whose members consider themselves leaders. */
+  /** The production machines whose members consider themselves leaders. */
   get leaders(): Machine[] {
     return this.machines.filter(({ member }) => member?.isLeader);
   }
@@ -90,7 +93,7 @@ export class OperationsWorld extends World implements Surroundings {
     return `h${this.#hostCount++}`;
   }
 
-  /** Adds a stopped machine to production. The others list it from their next start on. */
+  /** Adds a stopped machine to the production cluster. The other machines list it as a peer from their next start on. */
   addMachine(): Machine {
     const name = `m${this.#hostCount}`;
     const machine = new Machine(this, { name, host: this.newHost(), flags: () => this.flagsFor(this.machines) });
@@ -162,7 +165,7 @@ export class OperationsWorld extends World implements Surroundings {
     await this.until(() => false, durationMs);
   }
 
-  /** Lets time pass until a command has finished. */
+  /** Advances the simulated clock until `command` settles, and returns its result. */
   async finish<Result>(command: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const settle = () => {
@@ -174,7 +177,7 @@ export class OperationsWorld extends World implements Surroundings {
     return await command;
   }
 
-  /** Sends a write to a machine, if it accepts one. */
+  /** Sends a write to a machine, if it is a voter that is serving clients. */
   write({ process, member, name, volume }: Machine, onAcknowledged?: () => void): void {
     if (!process?.isListening || !member?.serving || member.isLearner) return;
 
@@ -189,7 +192,7 @@ export class OperationsWorld extends World implements Surroundings {
     });
   }
 
-  /** Returns whether one of the machines acknowledges a write in time. The client retries every second. */
+  /** Returns whether one of the machines acknowledges a write within `limitMs`. The client retries every second. */
   async commits(machines: readonly Machine[], limitMs: number): Promise<boolean> {
     let count = 0;
     for (let leftMs = limitMs; leftMs > 0 && count === 0; leftMs -= 1_000) {
@@ -199,7 +202,7 @@ export class OperationsWorld extends World implements Surroundings {
     return count > 0;
   }
 
-  /** Returns whether production's machines are exactly the voters of one cluster, all connected and with working disks. */
+  /** Returns whether the production machines are exactly the voters of one cluster, are all connected, and all have working disks. */
   isWhole(): boolean {
     const { machines, network } = this;
     const sees = ({ member, host }: Machine, other: Machine) => {
@@ -215,7 +218,7 @@ export class OperationsWorld extends World implements Surroundings {
     );
   }
 
-  /** Returns whether `isWhole` is true, and the leader either uses no witness or has released it. */
+  /** Returns whether all machines are healthy, connected voters (`isWhole`), and the leader either uses no witness or has released it. */
   isRedundant(): boolean {
     const role = this.leaders[0]?.member?.cluster.witness?.role;
     return this.isWhole() && (role === "none" || role === "released");

@@ -5,19 +5,20 @@ import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** A diagnosis, and the terminal that has printed it. */
+/** The diagnosis from one run of `doctor`, and the terminal that printed it. */
 export interface Consultation {
   readonly terminal: Terminal;
   readonly diagnosis: Diagnosis;
 }
 
-/** The actions that change nothing in the cluster. */
+/** The kinds of action advised by `doctor` that change nothing in the cluster. */
 const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
 
 /** Runs every command that a diagnosis advises, except read-only ones. Ignores any condition that the advice puts on a command. */
 export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
-    // This operator runs the advised dry run as a real recovery, so the `recoverQuorum` action that follows it is skipped.
+    // `doctor` advises a dry run and then a recovery. This operator already runs the dry run as a real recovery, so it skips the
+    // `recoverQuorum` action.
     if (readOnlyKinds.includes(action.kind) || action.kind === "recoverQuorum") continue;
 
     const [program, ...words] = command.replace(/\s+#.*/, "").split(" ");
@@ -37,7 +38,10 @@ export async function followAdvice(world: OperationsWorld, { terminal, diagnosis
   }
 }
 
-/** Recovers the quorum on a machine and starts it. Accepts data loss one time in five, or if a refusal advises it for a lost member. */
+/**
+ * Runs a quorum recovery on a machine, and starts the machine. Accepts data loss in one run out of five, and also if the recovery
+ * is refused with the advice to accept the loss if the other member is lost too.
+ */
 export async function recoverOn(world: OperationsWorld, machine: Machine): Promise<void> {
   const { plan } = await recoverQuorum(world, { machine, acceptsLoss: world.oneIn(5) });
   if (plan?.refusal?.includes("if it is lost too")) await recoverQuorum(world, { machine, acceptsLoss: true });

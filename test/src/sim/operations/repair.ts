@@ -1,6 +1,7 @@
 /**
- * The end of a run: without further faults, the operator must get back to a healthy cluster. Where `doctor` has no command and refers to a
- * procedure of the manual, the operator follows that, and the run counts it as an excuse.
+ * The last phase of a run: without further faults, the operator must restore a healthy cluster. If `doctor` suggests no command
+ * and refers to a procedure in the manual, the operator follows that procedure, and the run counts it as an excuse (a tolerated
+ * failure).
  */
 import type { Diagnosis, Member } from "@etcd-ts/server";
 import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
@@ -70,7 +71,10 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
   }
 }
 
-/** Restarts a moved member that waits, with the URLs in `--join` that its message asks for. */
+/**
+ * If a member whose address has changed is waiting for an operator, restarts it with the additional `--join` URLs that its message
+ * asks for.
+ */
 function extendJoinList({ excuses }: OperationsWorld, machine: Machine): void {
   const urls = /add (\S+) to --join/.exec(machine.process?.waiting?.reason ?? "")?.[1];
   if (urls === undefined) return;

@@ -38,9 +38,12 @@ export interface Launch {
   readonly volume: Volume;
   readonly argv: readonly string[];
   readonly log: Logger;
-  /** Called when the process exits by itself, without an error if its member was removed. The caller must then call `end`. */
+  /**
+   * Called when the process exits by itself. `error` is undefined if it exits because its member was removed. The owner must then
+   * call `end`.
+   */
   onExit(error?: Error): void;
-  /** Called when the server restarts in process. The caller must then call `end`, and create a new `ServerProcess`. */
+  /** Called when the server restarts without exiting its process. The owner must then call `end`, and create a new `ServerProcess`. */
   onRestart(): void;
 }
 
@@ -49,7 +52,7 @@ const starting = { status: 503, headers: {}, body: new TextEncoder().encode("the
 /** The WAL options. The sync mode is `pool`, because a simulated disk can make only an asynchronous fsync hang. */
 const walTuning = { segmentSizeBytes: 16_384, syncMode: "pool" } as const;
 
-/** A server that runs from its construction until `end`. */
+/** A simulated server process. The constructor starts it, and `end` terminates it. */
 export class ServerProcess {
   readonly clock: LifeClock;
   member: Member | undefined;
@@ -71,7 +74,7 @@ export class ServerProcess {
     this.#start().catch((error) => this.#exit(error));
   }
 
-  /** The reason why the server waits for an operator, if it does. */
+  /** The reason why the server is waiting for an operator, or undefined if it is not waiting. */
   get waiting(): WaitingReport | undefined {
     return this.#joining?.waiting.report;
   }
@@ -129,7 +132,7 @@ export class ServerProcess {
     try {
       await member.published();
     } catch (error) {
-      // A shutdown before the member has found a leader is not a failure. `onFatal` reports real ones.
+      // A shutdown before the member has found a leader is not a failure. Real failures are reported through `onFatal`.
       if (member.lifetime.isOver && member.lifetime.failure === undefined) return;
       throw error;
     }

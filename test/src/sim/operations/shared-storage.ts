@@ -10,7 +10,7 @@ export const backupUrl = "file:///shared/backup";
 
 const usualLatencyMs = 10;
 
-/** A process that uses the storage. */
+/** A server process that uses the shared storage. */
 interface Client {
   readonly host: string;
   readonly clock: Clock;
@@ -19,7 +19,7 @@ interface Client {
 /** The objects of the witness and the backup archive, and the outages, delays and wrong mounts that affect access to them. */
 export class SharedStorage {
   readonly archive = new MemoryArchive();
-  /** The hosts whose requests fail. */
+  /** The hosts that cannot reach the shared storage: all their requests to it fail. */
   readonly cutOff = new Set<string>();
   /** Maps each host on which the archive is not mounted to the objects in the local folder at its mount point. */
   readonly unmounted = new Map<string, Map<string, Uint8Array>>();

@@ -28,7 +28,7 @@ export interface OperationsVerdict {
 
 const bootstrapMsMax = 20_000;
 
-/** Runs and checks one seed. */
+/** Runs the operations model with one seed, and returns the result of its checks. */
 export async function simulateOperations(seed: number, options: OperationsOptions = {}): Promise<OperationsVerdict> {
   const world = new OperationsWorld(seed, options.features);
   world.mutation = options.mutation;
@@ -71,7 +71,10 @@ async function run(world: OperationsWorld, script: readonly IncidentName[]): Pro
   checkAgreement(world);
 }
 
-/** Complains unless the members of the repaired cluster have applied the same writes, apart from lag. No blind spot excuses that. */
+/**
+ * Reports a violation unless the members of the repaired cluster have applied the same writes, apart from lag. No fault excuses
+ * such a difference.
+ */
 function checkAgreement(world: OperationsWorld): void {
   const [leader] = world.leaders;
   if (leader?.member === undefined) return;

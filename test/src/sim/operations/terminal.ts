@@ -12,18 +12,18 @@ export interface CommandResult {
   readonly output: string;
 }
 
-/** A terminal that reaches either all machines, or only those on one side of a partition. */
+/** The operator's terminal, from which `etcdctl` reaches either all machines, or only those on one side of a partition. */
 export class Terminal {
   readonly #world: OperationsWorld;
   readonly #site: Machine | undefined;
 
-  /** With `site`, the terminal has the network connectivity of that machine. */
+  /** Creates a terminal. If `site` is given, the terminal has the network connectivity of that machine. */
   constructor(world: OperationsWorld, site?: Machine) {
     this.#world = world;
     this.#site = site;
   }
 
-  /** The machines of production to which the operator can log in. */
+  /** The production machines that the operator can reach from this terminal. */
   get machines(): Machine[] {
     return this.#world.machines.filter(({ host }) => this.#reaches(host));
   }

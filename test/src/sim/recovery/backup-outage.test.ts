@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RecoverySite } from "./recovery-site.ts";
 
-test("after an outage of the archive, a leader that has caught up by a snapshot leaves the upload to a member with the entries", async () => {
+test("after a backup outage, a leader that caught up by snapshot lets a member that has the entries upload them, so there is no gap", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   const { storage, machines } = site.world;
   for (const { host } of machines) storage.cutOff.add(host);

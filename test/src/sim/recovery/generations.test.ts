@@ -22,7 +22,7 @@ async function splitCluster({ joins = true, acceptsLoss = false, usesFlag = fals
 }
 
 for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag: true }]) {
-  test(`after a minority's recovery, the majority waits, and resumes with its writes on --keep-data (${JSON.stringify(setup)})`, async () => {
+  test(`after a minority is recovered, the majority waits, and rejoin --keep-data resumes it with its writes (${JSON.stringify(setup)})`, async () => {
     const { site, leader, follower, second } = await splitCluster(setup);
     site.isolate();
     for (const machine of [leader, second]) await site.waits(machine, "generation");
@@ -99,7 +99,7 @@ for (const hasMore of [false, true]) {
   });
 }
 
-test("a recovered member ignores its removal by the old generation", async () => {
+test("a recovered member keeps serving after the old generation's leader has removed it from the old cluster", async () => {
   const { site, leader, follower } = await splitCluster();
   await site.put(follower, "recovered");
   await site.pass(6_000);
@@ -123,7 +123,7 @@ test("if two members were recovered separately, the one that starts while the ot
   await site.waits(leader, "generation");
 });
 
-test("a recovery request is canceled if the log has advanced since, if it is another member's, or if it is truncated", async () => {
+test("a quorum recovery request is canceled if the log has advanced since, if it is for another member, or if its file is truncated", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   await site.recover(follower);
   const request = follower.volume.disk.contents(requestPath);
@@ -224,7 +224,7 @@ test("a dry run reports whether the backup has newer data, and writes no recover
   assert.match(current.lines.join("\n"), /Backup: has nothing more/);
 });
 
-test("a dry run names the backup timeline of an earlier recovery on another member", async () => {
+test("a dry run of a quorum recovery names the backup timeline that an earlier recovery on another member began", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   await site.pass(10_000);
   site.stopAll();
@@ -239,7 +239,7 @@ test("a dry run names the backup timeline of an earlier recovery on another memb
   assert.match(lines.join("\n"), /Backup: may have more on timeline \w+\//);
 });
 
-test("a member that restarts without a quorum gives that as the reason why its backup has not started", async () => {
+test("a member that restarts without a quorum reports that its backup has not started because it has not caught up with a leader", async () => {
   const { site, leader } = await RecoverySite.start({ hasBackup: true });
   site.stopAll();
   leader.start();
@@ -267,7 +267,7 @@ test("recovering a former leader reports that writes after its commit index are 
 });
 
 for (const archive of ["reachable", "unreachable"]) {
-  test(`a recovery begins exactly one backup timeline, if the archive is ${archive} until the next restart`, async () => {
+  test(`a quorum recovery begins exactly one new backup timeline if the archive is ${archive} until the next restart`, async () => {
     const { site, leader } = await RecoverySite.start({ hasBackup: true });
     const { storage } = site.world;
     const sharedRevision = leader.member!.store.currentRevision;

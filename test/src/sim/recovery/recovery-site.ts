@@ -11,7 +11,7 @@ const stepMs = 10;
 const waitMsMax = 90_000;
 const plain = { size: 3, joins: true, hasWitness: false, hasBackup: false, removesDeadMembers: false };
 
-/** The machines of one scenario. Every wait fails on a violation or a timeout. */
+/** The simulated machines of one quorum recovery scenario. Every method that waits throws on a violation or a timeout. */
 export class RecoverySite {
   readonly world: OperationsWorld;
   readonly log: string[] = [];
@@ -76,7 +76,7 @@ export class RecoverySite {
     await this.until(() => machine.member?.serving === true && machine.member.membership.members.length === 1);
   }
 
-  /** Writes a key, and returns at the moment of its acknowledgement. */
+  /** Writes a key, and resolves at the simulated moment of its acknowledgement. */
   async put(machine: Machine, key: string): Promise<void> {
     await this.until(() => machine.member?.serving === true);
 
@@ -116,7 +116,7 @@ export class RecoverySite {
     assert.ok(condition(), this.log.slice(-20).join("\n"));
   }
 
-  /** Lets time pass until the work has settled. */
+  /** Advances the simulated clock until `work` settles, and returns its result. */
   async finish<Result>(work: Promise<Result>): Promise<Result> {
     let isSettled = false;
     const settle = () => {

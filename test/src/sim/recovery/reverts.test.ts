@@ -84,7 +84,7 @@ for (const [way, writeCount] of [
   });
 }
 
-test("of two leaders with copies of the witness, one stops and keeps its writes when they meet", async () => {
+test("if a copied witness has led to two leaders, one of them stops and keeps its writes when the partition heals", async () => {
   const { site, leader, follower } = await RecoverySite.start({ size: 2, hasWitness: true, joins: false });
   site.world.storage.mountCopy(follower.host);
   site.isolate(follower);
@@ -109,7 +109,7 @@ test("a clone of a running member is refused even in a cluster that does not use
   await site.put(leader, "later");
 });
 
-test("a member without --join that returns as a cluster of its own stops when its peers dial it", async () => {
+test("a member without --join that restarts empty as a single-member cluster stops when its former peers connect to it", async () => {
   const { site, follower } = await RecoverySite.start({ joins: false });
   follower.flags = () => [`--initial-cluster=${follower.name}=${follower.peerUrl}`];
   follower.replaceVolume();
@@ -117,7 +117,10 @@ test("a member without --join that returns as a cluster of its own stops when it
   await site.waits(follower, "second-cluster");
 });
 
-/** Returns a cluster whose stopped leader alone has the key `new`, in a term that the reverted follower has forgotten. */
+/**
+ * Returns a cluster in which only the stopped former leader has the key `new`. It was written in a term that the reverted follower
+ * has forgotten, so another leader has been elected in the same term.
+ */
 async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
   const cluster = await RecoverySite.start({ joins: false });
   const { site, leader, follower, second } = cluster;
@@ -138,7 +141,7 @@ async function clusterWithForgottenTerm({ writeCount = 1 } = {}) {
 }
 
 for (const when of ["in that term", "in a later term"]) {
-  test(`a member with entries from the first of two leaders of one term waits for an operator when it returns ${when}`, async () => {
+  test(`after a term had two leaders, the first waits for an operator when it returns ${when}`, async () => {
     const { site, leader, follower, second } = await clusterWithForgottenTerm();
     for (let count = 0; count < 5; count++) await site.put(follower, "other");
     if (when === "in a later term") {
@@ -153,7 +156,7 @@ for (const when of ["in that term", "in a later term"]) {
   });
 }
 
-test("a member with entries from the first of two leaders of one term waits once the second one sends it other entries", async () => {
+test("after a term had two leaders, the first waits for an operator once the second sends it conflicting entries", async () => {
   const { site, leader, follower } = await clusterWithForgottenTerm();
   leader.start();
   await site.pass(1_000);
@@ -162,7 +165,7 @@ test("a member with entries from the first of two leaders of one term waits once
   await site.waits(leader, "diverged");
 });
 
-test("a member from the first of two leaders of one term waits although it has more commits, and has compacted the term's start", async () => {
+test("after a term had two leaders, the first waits for an operator although it has committed more, and has compacted the term's start", async () => {
   const { site, leader, follower } = await clusterWithForgottenTerm({ writeCount: 60 });
   await site.put(follower, "other");
 

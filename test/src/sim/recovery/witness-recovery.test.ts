@@ -1,4 +1,4 @@
-/** Tests quorum recovery of two members with a witness, and restarts of the member that holds the witness with lost or old data. */
+/** Tests quorum recovery of two members with a witness. Also tests restarts of the witness holder after its data was lost or reverted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../operations/machine.ts";
@@ -7,7 +7,10 @@ import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 
 const pair = { size: 2, hasWitness: true, joins: false };
 
-/** Returns a pair whose leader holds the witness, and alone has the key `new`. The follower is stopped and cut off. */
+/**
+ * Returns a two-member cluster whose leader holds the witness, and is the only member with the key `new`. The follower is stopped
+ * and cut off.
+ */
 async function degradedPair() {
   const cluster = await RecoverySite.start(pair);
   const { site, leader, follower } = cluster;
@@ -18,7 +21,7 @@ async function degradedPair() {
 }
 
 for (const way of ["tool", "flag"]) {
-  test(`the recovery ${way} keeps the last write of a pair after a power cut and the loss of the witness`, async () => {
+  test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async () => {
     const { site, leader, follower } = await RecoverySite.start(pair);
     await site.put(leader, "last");
     site.stopAll();
@@ -31,7 +34,7 @@ for (const way of ["tool", "flag"]) {
   });
 }
 
-test("after a recovery without loss, the other member can neither use the witness nor recover", async () => {
+test("after a quorum recovery without data loss, the other member cannot become leader through the witness, and its own recovery is refused", async () => {
   const { site, leader, follower } = await RecoverySite.start(pair);
   site.stopAll();
   assert.equal((await site.recover(follower)).plan?.loss, "none");
@@ -44,7 +47,7 @@ test("after a recovery without loss, the other member can neither use the witnes
   assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on member/);
 });
 
-test("a recovery that promised no loss is canceled if the other member has run alone since", async () => {
+test("a quorum recovery that promised no data loss is canceled if the other member has run alone since the recovery was requested", async () => {
   const { site, leader, follower } = await RecoverySite.start(pair);
   site.stopAll();
   await site.recover(follower);
@@ -145,7 +148,7 @@ test("two members that restart together elect a leader even if the witness does 
 });
 
 for (const role of ["leader", "follower"] as const) {
-  test(`no leader is elected if a ${role}'s disk is reverted to just before it took the witness`, async () => {
+  test(`no leader is elected if a ${role}'s disk is reverted to just before it became the witness holder`, async () => {
     const { site, ...roles } = await RecoverySite.start(pair);
     const holder = roles[role];
     const other = role === "leader" ? roles.follower : roles.leader;
@@ -153,7 +156,8 @@ for (const role of ["leader", "follower"] as const) {
     other.stop();
     await site.put(holder, "new");
 
-    // A reverted follower is detected by the term in the witness record. A leader is detected only after it has replaced its token.
+    // A follower's reverted disk is detected by the term in the witness record. A leader's is detected only after a periodic witness
+    // check has replaced the leader's token, so wait for one.
     if (role === "leader") await site.pass(500);
     holder.replaceVolume(image);
     other.start();
@@ -162,7 +166,7 @@ for (const role of ["leader", "follower"] as const) {
   });
 }
 
-test("a reverted leader that restarts at once does not outvote its running follower with the witness", async () => {
+test("a leader that restarts at once on a reverted disk does not use the witness to outvote its running follower", async () => {
   const { site, leader, follower } = await RecoverySite.start(pair);
   const image = leader.volume.copy();
   await site.put(leader, "new");
@@ -176,7 +180,7 @@ for (const [code, hasLaterWrite] of [
   ["generation", true],
   ["reverted", false],
 ] as const) {
-  test(`after a recovery on an image of the witness holder, its real disk waits as ${code}, and never follows the new leader`, async () => {
+  test(`after recovery from an image of the witness holder, its real disk waits for an operator (${code}) and never follows the new leader`, async () => {
     const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
     follower.stop();
     await site.put(leader, "new");
@@ -198,7 +202,7 @@ for (const [code, hasLaterWrite] of [
   });
 }
 
-test("a recovery on a member that waits for an operator never promises to lose nothing", async () => {
+test("quorum recovery on a quarantined member reports a possible data loss, even where it would otherwise report none", async () => {
   const { site, leader } = await RecoverySite.start({ size: 1 });
   leader.stop();
   assert.equal((await site.recover(leader, { isDryRun: true })).plan?.loss, "none");
@@ -209,7 +213,7 @@ test("a recovery on a member that waits for an operator never promises to lose n
   assert.match(plan.lines.join(" "), /may have gone on with another history/);
 });
 
-test("a recovery request is canceled if the backup has gained writes since its report", async () => {
+test("a quorum recovery request is canceled if the backup has gained writes since etcdutl reported the possible loss", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
   assert.equal((await site.recover(follower)).plan?.loss, "possible");
   await site.put(leader, "new");
@@ -222,7 +226,7 @@ test("a recovery request is canceled if the backup has gained writes since its r
   assert.ok(site.has(follower, "new"));
 });
 
-test("a reverted witness holder advises a dry run of a recovery, and to rejoin only once there is a leader", async () => {
+test("a witness holder with a reverted disk advises recover-quorum --dry-run, and advises rejoin only once there is a leader", async () => {
   const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
@@ -238,7 +242,7 @@ test("a reverted witness holder advises a dry run of a recovery, and to rejoin o
   await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
 });
 
-test("a member that a recovery has left behind advises to rejoin only while the recovered cluster has a leader", async () => {
+test("a member left behind by a quorum recovery advises etcdutl rejoin only while the recovered cluster has a leader", async () => {
   const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
