@@ -35,7 +35,7 @@ export class PeerStats {
     this.#followers.delete(id);
   }
 
-  /** Counts a message that was handed to the transport. */
+  /** Updates the statistics for a MsgApp that was handed to the transport. Other message types are ignored. */
   sending(message: Message): void {
     if (message.type !== MessageType.app) return;
     const nowMs = this.#clock.nowMs();
@@ -44,12 +44,12 @@ export class PeerStats {
     this.#followers.get(message.to)?.sent(message, nowMs);
   }
 
-  /** Counts a message that could not be sent. */
+  /** Counts a MsgApp that could not be sent. Other message types are ignored. */
   failed(message: Message): void {
     if (message.type === MessageType.app) this.#followers.get(message.to)?.failed();
   }
 
-  /** Counts a message that has arrived. */
+  /** Updates the statistics for a received MsgApp or successful MsgAppResp. Other messages are ignored. */
   received(message: Message): void {
     const nowMs = this.#clock.nowMs();
     if (message.type === MessageType.app) {

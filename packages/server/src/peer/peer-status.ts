@@ -1,6 +1,6 @@
 /**
- * Whether a peer can be reached: it is active while at least one stream with it is open. Changes are logged and counted
- * once each; a failure that repeats is not logged again.
+ * Tracks whether a peer can be reached. A peer is active while at least one stream with it is open. Each change of status is
+ * logged and counted once, and a repeated failure is not logged again.
  */
 
 import type { Clock, Logger } from "../ports/index.ts";

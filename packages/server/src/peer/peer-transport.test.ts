@@ -133,7 +133,7 @@ test("a peer is identified again on each stream, and a late probe response from 
   assert.equal(dataIn(read)[1], toHex(authEnable));
 });
 
-test("a reconnecting peer may run another release, so nothing that could crash it is sent until its version is known", () => {
+test("after a peer disconnects, an entry that could crash some releases is not sent until the peer has reconnected and reported its version", () => {
   const { network, lost, connect, send } = fixture();
   const { disconnect } = connect({ "x-server-version": "3.5.21" });
   disconnect();

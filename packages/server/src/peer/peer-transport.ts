@@ -29,7 +29,7 @@ import { streamSilenceMs } from "./stream-reader.ts";
 import type { StreamWriter } from "./stream-writer.ts";
 
 const requestTimeoutMs = 5_000;
-/** The number of peers at which unknown senders of requests are no longer added as peers. */
+/** Maximum number of peers up to which the unknown sender of a request is added as a peer. */
 const peersMax = 64;
 
 /** Dependencies of the transport, and the identity of this member. */
@@ -193,7 +193,7 @@ export class PeerTransport implements PeerNetwork {
     log.info("added remote peer", { "added-peer-id": formatId(id), "added-peer-peer-urls": urls });
   }
 
-  /** Writes to every stream three times per read timeout, so that the peer does not consider an idle one broken. */
+  /** Sends a keep-alive on every stream three times per read timeout, so that peers do not treat an idle stream as broken. */
   #keepAliveLater(): void {
     this.#keepAlive = this.#parts.clock.setTimer(streamSilenceMs / 3, () => {
       for (const peer of this.#peers.values()) peer.keepAlive();

@@ -1,7 +1,7 @@
 /**
- * The transport to one other member: two streams each way (a leader's appends, and everything else), POST requests while there is no stream,
- * separate requests for snapshots, and a probe that measures the round-trip time. The reading side opens each stream, so it chooses the
- * connection.
+ * The transport to one other member. It uses two streams in each direction (one for a leader's appends, one for all other
+ * messages), POST requests while no stream is open, separate requests for snapshots, and a probe that measures the round-trip
+ * time. Each stream is opened by the member that reads it, so the reader chooses the connection.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatGoDuration } from "../lib/go-duration.ts";
@@ -36,12 +36,12 @@ import { StreamWriter } from "./stream-writer.ts";
 import { UrlPicker } from "./url-picker.ts";
 
 /**
- * The pause between two probes, short enough to keep a pooled connection open. A TLS handshake would cost several times the CPU of a
- * probe, and would count as round-trip time.
+ * The interval between two probes. It is short enough to keep a pooled connection open, because a new TLS handshake would cost
+ * several times the CPU time of a probe, and would be counted as round-trip time.
  */
 const probeIntervalMs = pooledIdleMs - 500;
 const probeTimeoutMs = 4_000;
-/** Clock drift between two members above which a warning is logged; etcd's value. */
+/** The clock drift between two members above which a warning is logged, as in etcd. */
 const driftMsMax = 1_000;
 
 /** The stream kinds, as they appear in URL paths. */
@@ -134,7 +134,7 @@ export class Peer {
     return this.#release.latest;
   }
 
-  /** Identifies the peer's release from the headers of a stream. Call it before the stream counts as open. */
+  /** Identifies the peer's release from the headers of a stream. Call it before the stream is marked as open. */
   heard(headers: LinkHeaders): void {
     this.#release.heard(headers);
   }
@@ -155,7 +155,10 @@ export class Peer {
     this.#failed(message);
   }
 
-  /** Returns the message with its entries converted for the peer's release; undefined unless the peer is known to support them. */
+  /**
+   * Returns the message with its entries converted for the peer's release. Returns undefined if the peer is not known to support
+   * the entries.
+   */
   #readable(message: Message): Message | undefined {
     // Use only the release of a connected peer, because a disconnected one may come back with another release.
     const release = this.#release.connected;
@@ -202,7 +205,7 @@ export class Peer {
     void sendSnapshot(parts, message, content).then((ok) => receiver.onSnapshotSent(remote, ok));
   }
 
-  /** Attaches a stream that the peer requested. The request also shows that the peer is reachable. */
+  /** Attaches a stream that the peer requested. The request shows that the peer is reachable, so this member's readers reconnect early. */
   attach(kind: StreamKind, sink: StreamSink): () => void {
     for (const reader of this.#readers) reader.hurry();
     return this.#writers[kind].attach(sink);
@@ -263,7 +266,8 @@ export class Peer {
         },
         onClosed: (reason) => {
           this.status.streamClosed(reason);
-          // A peer that timed out is unreachable in both directions. New streams will show when it is back.
+          // After a read timeout, treat the peer as unreachable in both directions and close the outgoing streams too. The peer opens
+          // new streams when it is back.
           if (reason === silenceReason) for (const one of streamKinds) this.#writers[one].close(reason);
         },
         onFailed: (reason) => this.status.failed(`open stream ${kind}`, reason),
@@ -293,7 +297,10 @@ export class Peer {
     );
   }
 
-  /** Logs clock drift once, until it is corrected. Raft does not depend on wall-clock time, but certificates and operators do. */
+  /**
+   * Logs a warning if the peer's clock differs too much from the local one, and does not repeat it until the drift has been
+   * corrected. Raft does not depend on wall-clock time, but certificates and operators do.
+   */
   #compareClocks(response: Uint8Array, roundTripMs: number): void {
     const { clock, log, remote } = this.#parts;
     const theirMs = Date.parse(/"Now":"([^"]+)"/.exec(new TextDecoder().decode(response))?.[1] ?? "");
@@ -324,7 +331,8 @@ export class Peer {
           this.#compareClocks(body, roundTripMs);
         }
       } catch {
-        // The streams determine whether the peer can be reached; the probe only measures.
+        // A failed probe does not mark the peer as unreachable, because the streams decide that. The probe only measures the
+        // round-trip time.
         this.#roundTripMs = undefined;
       }
       this.#probeLater();

@@ -23,9 +23,12 @@ import type { PeerStats } from "./peer-stats.ts";
 import { carriesTree, probeHeaders, snapshotFormat, snapshotFormatHeader } from "./snapshot-sender.ts";
 import { decodeMessage, frameBytesMax, StreamFormatError, takeUint64 } from "./stream-codec.ts";
 
-/** The error for a snapshot whose message does not match its content's format. The content is then not read. */
+/**
+ * The error message for a snapshot whose Raft message does not match the format of its content. The content of such a snapshot is
+ * not read.
+ */
 const unknownForm = "unsupported snapshot format";
-/** Maximum number of refusals that are remembered, so that each is logged only once. */
+/** Maximum number of reasons for rejecting a peer request that are remembered, so that each is logged only once. */
 const loggedRefusalsMax = 1_000;
 
 /** Dependencies of the endpoint: the member and its transport, which requests are handed to. */
@@ -87,7 +90,8 @@ export class RaftEndpoint implements PeerEndpoint {
       const { message, rest } = await readAnnouncement(content);
       const refusal = this.#refuseMessage(message, receiver);
       if (refusal !== undefined) return this.#refuse(request, refusal);
-      // Go members send no format header. They send their database and, before 3.8, a v2 tree in the message.
+      // Go etcd members send no format header. Their snapshot is a database file and, before 3.8, also a v2 tree inside the Raft
+      // message.
       const format = request.headers[snapshotFormatHeader.toLowerCase()];
       const isDatabase = format === undefined;
       if (!isDatabase && (format !== snapshotFormat || carriesTree(message)))
@@ -171,7 +175,8 @@ export class RaftEndpoint implements PeerEndpoint {
       return this.#refuse(request, { status: 400, text: "wrong raft message type" });
     const peer = this.#parts.peer(message.from);
     peer?.metrics.receivedBytes.inc(body.length);
-    // Identify the release only while it is unknown, since that may cost a probe. A restarted peer is identified by its new streams.
+    // Identify the peer's release only if it is unknown, because identifying it may need a probe. A peer that restarts is identified
+    // again when it opens new streams.
     if (peer?.release === undefined) peer?.heard(request.headers);
     this.#parts.stats.received(message);
     receiver.onMessages([message]);

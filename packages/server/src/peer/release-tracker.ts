@@ -1,12 +1,15 @@
 /**
- * Identifies the release that one peer runs. The headers of a connection usually name it. The first release of this server (commit
- * 0d187ec) sends the same headers as etcd, so such a peer is probed on every new stream: only this server's probe response names a
- * snapshot format.
+ * Identifies the release that one peer runs. The headers of a connection usually name it. The first etcd-ts release (commit
+ * 0d187ec) sends the same headers as Go etcd, so a peer with those headers is probed on every new stream. The probe tells the two
+ * apart, because only the response of etcd-ts names a snapshot format.
  */
 import type { Clock, LinkHeaders, PeerRelease, Timer } from "../ports/index.ts";
 import { releaseIn } from "./peer-headers.ts";
 
-/** The versions that the first release reports: by default, and with `--compat 3.4`. */
+/**
+ * The versions that the first etcd-ts release reports, by default and with `--compat 3.4`. A peer that reports one of them may be
+ * either that release or Go etcd.
+ */
 const ambiguousVersions: ReadonlySet<string> = new Set(["3.7.1", "3.4.23"]);
 const retryMs = 200;
 
@@ -18,7 +21,7 @@ export interface ReleaseTrackerParts {
   isConnected(): boolean;
 }
 
-/** Tracks the release of one peer across its restarts. */
+/** Tracks which etcd release a peer runs, which may change when the peer restarts. */
 export class ReleaseTracker {
   readonly #parts: ReleaseTrackerParts;
   #latest: PeerRelease | undefined;
@@ -36,12 +39,12 @@ export class ReleaseTracker {
     return this.#latest;
   }
 
-  /** Returns the release of the connected process; undefined while there is none, or it is not identified yet. */
+  /** The release of the connected peer process; undefined while no process is connected, or while it has not been identified yet. */
   get connected(): PeerRelease | undefined {
     return this.#isConfirmed && this.#parts.isConnected() ? this.#latest : undefined;
   }
 
-  /** Identifies the release from the headers of the peer's request or response. Call it before the stream counts as open. */
+  /** Identifies the peer's release from the headers of its request or response. Call it before the stream is marked as open. */
   heard(headers: LinkHeaders): void {
     const claimed = releaseIn(headers);
     if (claimed === undefined) return;
@@ -51,7 +54,7 @@ export class ReleaseTracker {
     else void this.#probe(claimed);
   }
 
-  /** Ignores the probe in flight, and cancels its retry. */
+  /** Discards the result of the release probe that is in flight, and cancels any scheduled retry. */
   cancelProbe(): void {
     this.#generation++;
     this.#retry?.cancel();

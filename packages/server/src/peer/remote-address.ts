@@ -1,8 +1,8 @@
 /**
- * Checks that a member's certificate belongs to the machine that presents it: one of its SANs must be the remote
- * address or a name for it. A stolen certificate is then useless elsewhere. Names are resolved both ways, because many
- * machines have no reverse DNS entry: first the address's names, then the addresses of the certificate's names.
- * `*.domain` matches names at any depth. As in etcd, a certificate without SANs is accepted from anywhere.
+ * Checks that a member's certificate belongs to the machine that presents it: one of its SANs must be the remote IP address or a
+ * host name for that address. A stolen certificate is then useless elsewhere. The check first looks up the address's names
+ * (reverse DNS), and then the addresses of the certificate's names, because many machines have no reverse DNS entry. `*.domain`
+ * matches names at any depth. As in etcd, a certificate without SANs is accepted from anywhere.
  */
 import type { HostLookup } from "../ports/index.ts";
 
@@ -12,10 +12,10 @@ export interface CertificateNames {
   readonly hosts: readonly string[];
 }
 
-/** Maximum number of names to look up. No member's certificate needs more. */
+/** Maximum number of a certificate's host names that are looked up in DNS. A legitimate member's certificate has no more than this. */
 const lookupsMax = 64;
 
-/** Returns Go's error message if the certificate does not match the machine at an IP address; otherwise undefined. */
+/** Checks a certificate's SANs against the remote IP address. Returns Go's error message on a mismatch, and otherwise undefined. */
 export async function addressMismatch(
   lookup: HostLookup,
   { addresses, hosts }: CertificateNames,
@@ -42,7 +42,7 @@ interface Asked {
   readonly lookup: HostLookup;
   readonly remote: string;
   readonly hosts: readonly string[];
-  /** Failed lookups; the last one is reported. */
+  /** The errors of the DNS lookups that failed. The last one is reported. */
   readonly failures: string[];
 }
 

@@ -1,7 +1,8 @@
 /**
- * Sends one snapshot as a POST: the framed Raft message, then the streamed content. If the message carries the v2 tree, the content is
- * etcd's database file. Otherwise it is the etcd-ts format, which a header declares. Only members that advertise that format when probed
- * receive it: a Go member would replace its store with it, and could then neither continue nor restart.
+ * Sends one Raft snapshot as a POST request: the framed Raft message, followed by the streamed content. If the message carries the
+ * v2 tree, the content is etcd's database file. Otherwise the content is in the etcd-ts format, which a header declares. That
+ * format is sent only to members that advertise it when probed: a Go etcd member would replace its store with such content, and
+ * could then neither continue nor restart.
  */
 import type { Message } from "@etcd-ts/raft";
 import type { Clock, Logger, PeerConnector, PeerIdentity } from "../ports/index.ts";
@@ -11,7 +12,7 @@ import type { PeerMetrics } from "./peer-metrics.ts";
 import { encodeFrame } from "./stream-codec.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
-/** The header that names the format of the content after the message. */
+/** The HTTP header that names the format of a snapshot's content, which follows the Raft message in the request body. */
 export const snapshotFormatHeader = "X-Etcd-Snapshot-Format";
 /** The value of `snapshotFormatHeader` for a stream of the backend's key-value pairs: see `member/snapshot/store-content.ts`. */
 export const snapshotFormat = "store-pairs-1";

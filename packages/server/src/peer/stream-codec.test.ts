@@ -74,7 +74,7 @@ test("a keep-alive on the message stream is a heartbeat without sender or receiv
   assert.deepEqual(decoded(new MessageDecoder(), Buffer.concat([keepAlive, keepAlive]), []), []);
 });
 
-test("consecutive appends are sent as entries-only frames", () => {
+test("an append that directly follows the previous one is sent as a compact frame with only its entries and the commit index", () => {
   const first = append({ term: 3, logTerm: 2, index: 5, datas: ["a"], commit: 5 });
   const second = append({ term: 3, index: 6, datas: ["b", "c"], commit: 6 });
   const encoder = new AppendEncoder(new EntriesEncoder());
@@ -86,7 +86,7 @@ test("consecutive appends are sent as entries-only frames", () => {
   assert.equal(hex(encoded(encoder, [second])), `01${length(2)}${body}${length(6)}`);
 });
 
-test("append streams decode for any split of the bytes and any sequence of appends", () => {
+test("any sequence of MsgApp messages round-trips through the append stream codec, however the bytes are split into chunks", () => {
   const step = fc.record({
     jump: fc.boolean(),
     term: fc.integer({ min: 1, max: 3 }),
@@ -109,7 +109,7 @@ test("append streams decode for any split of the bytes and any sequence of appen
   );
 });
 
-test("message streams decode for any split of the bytes", () => {
+test("any sequence of messages round-trips through the message stream codec, however the bytes are split into chunks", () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 1000 })), fc.array(fc.integer({ min: 1, max: 30 })), (indexes, cuts) => {
       const messages = indexes.map((index) => ({ ...newMessage(MessageType.appResp, 2n), from: 1n, index }));

@@ -1,7 +1,8 @@
 /**
- * The common interface of the two kinds of streams between members, and the codec of the general one.
- * A frame of the message stream: | 8 bytes length, big endian | raftpb.Message |.
- * A message of type heartbeat from and to ID 0 keeps a silent stream alive; it is not for the consensus core.
+ * Defines the codec interfaces for the two kinds of streams between members, and implements the codec of the general message
+ * stream. A frame of that stream is an 8-byte big-endian length followed by a raftpb.Message. A heartbeat message from ID 0 to ID
+ * 0 is a keep-alive for an idle stream, and is not passed to Raft.
+ *
  * Source: etcd's rafthttp, as seen on the wire.
  */
 import { allocateBytes, raftpb } from "@etcd-ts/proto";
@@ -20,13 +21,16 @@ export const frameBytesMax = 512 * 1024 * 1024;
 export interface StreamEncoder {
   /** Adds the encoded message to `into`, in one or more pieces that must not be modified afterwards. */
   encode(message: Message, into: Uint8Array[]): void;
-  /** The bytes that keep the stream alive. */
+  /** The encoded keep-alive frame of this kind of stream. */
   readonly keepAlive: Uint8Array;
 }
 
 /** Decodes the messages of one stream. */
 export interface StreamDecoder {
-  /** Adds the messages that a chunk completes; keep-alives are dropped. Throws StreamFormatError or DecodeError. */
+  /**
+   * Decodes a chunk, and appends each message that is now complete to `into`, except keep-alives. Throws StreamFormatError or
+   * DecodeError.
+   */
   push(chunk: Uint8Array, into: Message[]): void;
 }
 
@@ -76,7 +80,7 @@ const keepAliveMessage: Message = {
   responses: [],
 };
 
-/** Encodes the general stream, which takes messages of every type. */
+/** Encodes the general Raft message stream, which carries messages of every type. */
 export class MessageEncoder implements StreamEncoder {
   readonly keepAlive = encodeFrame(keepAliveMessage);
 
@@ -85,7 +89,7 @@ export class MessageEncoder implements StreamEncoder {
   }
 }
 
-/** Decodes the general stream, which takes messages of every type. */
+/** Decodes the general Raft message stream, which carries messages of every type. */
 export class MessageDecoder implements StreamDecoder {
   readonly #buffer = new FrameBuffer();
   #size: number | undefined;

@@ -2,9 +2,9 @@
 
 /** Appends lines synchronously, so that they survive a crash of the process as soon as a call returns. */
 export interface AuditSink {
-  /** Appends whole lines. What cannot be written now stays queued for `retry`. Never throws. */
+  /** Appends whole lines. Any text that cannot be written now stays queued for `retry`. Never throws. */
   append(lines: string): void;
-  /** Tries again to write what is queued. */
+  /** Retries writing the queued lines to the audit log. */
   retry(): void;
   /** The number of bytes that are queued for `retry`; 0 if everything is written. */
   readonly queuedBytes: number;

@@ -7,11 +7,11 @@
  * value arrays passed in. It never modifies the arrays it returns, and the caller must not either.
  */
 export const buckets = {
-  /** revision (17 or 18 bytes, etcd's form) → mvccpb.KeyValue */
+  /** A map from revision (17 or 18 bytes, in etcd's encoding) to mvccpb.KeyValue. */
   key: "key",
-  /** consistent index, term, configuration state, scheduled and finished compaction, … */
+  /** Metadata: the consistent index, term, configuration state, scheduled and finished compaction revisions, and so on. */
   meta: "meta",
-  /** lease id (8 bytes, big endian) → leasepb.Lease */
+  /** A map from lease ID (8 bytes, big endian) to leasepb.Lease. */
   lease: "lease",
   alarm: "alarm",
   cluster: "cluster",
@@ -20,7 +20,7 @@ export const buckets = {
   auth: "auth",
   authUsers: "authUsers",
   authRoles: "authRoles",
-  /** records of the replicated v2 tree */
+  /** The records of the replicated v2 tree. */
   v2: "v2",
 } as const;
 /** The name of a bucket. */
@@ -29,7 +29,7 @@ export type Bucket = (typeof buckets)[keyof typeof buckets];
 /** Maximum key length in bytes. Passing a longer key is a bug in the caller. */
 export const backendKeyBytesMax = 1978;
 
-/** The store's file is damaged. The message names the file, the damage and the repair. */
+/** Thrown when the store's file is corrupt. The message names the file, the corruption, and how to repair it. */
 export class StoreCorruptionError extends Error {
   override readonly name = "StoreCorruptionError";
   readonly path: string;
@@ -120,11 +120,14 @@ export interface InstallHooks {
  * to disk only once. Names consist of `[0-9a-f-]`.
  */
 export interface Replacements {
-  /** Durably writes a store under a name, unless that name exists. If the promise rejects, no partial store remains. */
+  /**
+   * Durably writes a replacement store under `name`, unless one with that name exists. If the promise rejects, no partial store
+   * remains.
+   */
   write(name: string, content: AsyncIterable<BackendPair>): Promise<void>;
   /** Returns the names of the stores that were written, even before a restart, and have not been installed or removed. */
   names(): Promise<string[]>;
-  /** Makes a store the backend's content, with the guarantees of `Backend.replace`. */
+  /** Replaces the backend's content with the replacement store `name`, with the same guarantees as `Backend.replace`. */
   install(name: string, hooks: InstallHooks): Promise<void>;
   remove(name: string): Promise<void>;
 }
@@ -134,7 +137,7 @@ export interface Backend {
   get(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
   /** Like `get`, but without a copy: the value is valid only until the next read. */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined;
-  /** Returns the entries of a slice, staged writes included. */
+  /** Returns the entries of a bucket in a key range, in key order, including staged writes. */
   slice(bucket: Bucket, range: SliceRange): BackendEntry[];
   /**
    * Visits all entries of a bucket in order, including staged writes, without allocating arrays for them. Used to load
@@ -144,10 +147,10 @@ export interface Backend {
   put(bucket: Bucket, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: Bucket, key: Uint8Array): void;
   /**
-   * Registers a hook that runs just before each commit; writes that it stages are part of that commit. Use it for state
-   * that changes too often to stage on every change. While `run` returns false, the commit waits a turn and calls it
-   * again, so that a large amount can be staged without blocking the event loop. If it returns a promise, the commit
-   * waits for that instead of a turn. Nothing runs between the last call and the commit.
+   * Registers a hook that runs just before each commit. The writes that it stages are part of that commit. Use it for state that
+   * changes too often to stage on every change. If `run` returns false, the commit waits one event loop turn and calls it again,
+   * so that a large amount can be staged without blocking the event loop. If `run` returns a promise, the commit waits for the
+   * promise instead of a turn. No other code runs between the last call and the commit.
    */
   beforeCommit(run: () => boolean | Promise<void>): void;
   /**
@@ -156,7 +159,7 @@ export interface Backend {
    * this and every later commit reject, and the member must stop.
    */
   commit(): Promise<void>;
-  /** Opens a view of what the last finished commit made durable. */
+  /** Opens a read-only view of the backend as of the last completed commit. */
   view(): BackendView;
   /** Lets other threads read committed records. Absent if the store has no file. */
   readonly sharing?: {
@@ -165,16 +168,19 @@ export interface Backend {
     open(): SharedStore;
   };
   /**
-   * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the
-   * promise resolves; the old content is intact if it rejects or the process crashes. Reads see the new content from
-   * the call of `onReplaced` on, which must invalidate everything derived from the old content.
+   * Atomically replaces all content, including staged writes, with these pairs. The new content is durable when the promise
+   * resolves. The old content is intact if the promise rejects or the process crashes. `onReplaced` is called at the moment when
+   * reads begin to see the new content, and must invalidate everything derived from the old content.
    */
   replace(content: AsyncIterable<BackendPair>, onReplaced?: () => void): Promise<void>;
   /** Stores that are written in advance to replace this one. Absent if the store has no files. */
   readonly replacements?: Replacements;
   /** Number of views that are open, such as those of snapshots in progress. */
   readonly openViews?: number;
-  /** True while deleting from bucket "key" would delay commits or take memory, as during a defragmentation. Compaction waits then. */
+  /**
+   * True while deleting from bucket "key" would delay commits or use extra memory, as during a defragmentation. Compaction waits
+   * while this is true.
+   */
   readonly defersDeletes?: boolean;
   /** Number of bytes that are staged and not yet committed. The member commits to keep this number bounded. */
   readonly stagedBytes: number;
@@ -186,7 +192,10 @@ export interface Backend {
   readonly spareBytes?: number;
   /** Bytes of the file that hold live pages, as etcd's `dbSizeInUse`. */
   readonly sizeInUseBytes: number;
-  /** Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile; `close` makes it reject. */
+  /**
+   * Releases free pages, if the implementation can. Reads, writes and commits continue meanwhile. Rejects if the backend is closed
+   * before it finishes.
+   */
   defragment(): Promise<void>;
   /**
    * Registers a listener for corruption that is found while the store is open. Absent if the store has no file. The read that finds

@@ -6,7 +6,10 @@
 export interface Clock {
   /** Returns the monotonic time in fractional milliseconds. The origin is arbitrary. */
   nowMs(): number;
-  /** Total milliseconds by which `nowMs` was advanced on purpose, which must not count as a process pause. Absent if it never is. */
+  /**
+   * Total milliseconds by which `nowMs` was deliberately moved forward. Such jumps must not count as a process pause. Absent for a
+   * clock that never jumps.
+   */
   readonly leaptMs?: number;
   /** Whether all members of the cluster run on this clock's event loop, so that a pause of one is a pause of all. */
   readonly isSharedWithPeers?: boolean;
@@ -19,13 +22,13 @@ export interface Clock {
   /** Calls `run` once after the current event loop turn has processed all its input. Use it to flush a batch. */
   endOfTurn(run: () => void): void;
   /**
-   * Calls `run` once after the current turn's `endOfTurn` callbacks and the work they triggered, before new input is
-   * read. Use it to send the responses that they produced.
+   * Calls `run` once, after the current event loop turn's `endOfTurn` callbacks and the work that they triggered, and before new
+   * input is read. Use it to send the responses that those callbacks produced.
    */
   afterTurn(run: () => void): void;
 }
 
-/** A pending call of `Clock.setTimer`. Cancelling twice, or after it ran, does nothing. */
+/** The handle of a timer from `Clock.setTimer`. Cancelling it twice, or after it has run, does nothing. */
 export interface Timer {
   cancel(): void;
 }

@@ -202,5 +202,5 @@ const files: readonly DiskCase[] = [
   },
 ];
 
-/** Every disk passes all of these. */
+/** The test cases that every `Disk` implementation must pass. */
 export const diskContract: readonly DiskCase[] = [...directories, ...files];

@@ -9,7 +9,7 @@
  */
 import { messageWithShortage } from "../lib/shortage.ts";
 
-/** The closed set of reasons a disk operation fails for; everything unexpected is `io`. */
+/** The error codes of disk operations. Any unexpected error is reported as `io`. */
 export const diskErrorCodes = {
   /** No such file or directory. */
   notFound: "ENOENT",
@@ -25,7 +25,7 @@ export const diskErrorCodes = {
   denied: "EACCES",
   /** Another open file holds the lock. */
   locked: "ELOCKED",
-  /** The device failed, or anything not named above. */
+  /** A device failure, or any error that has no other code in this list. */
   io: "EIO",
 } as const;
 export type DiskErrorCode = (typeof diskErrorCodes)[keyof typeof diskErrorCodes];

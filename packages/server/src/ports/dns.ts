@@ -19,7 +19,7 @@ export interface DnsResolver {
   address(host: string): Promise<string>;
 }
 
-/** Forward and reverse host lookups, which reject like those of `DnsResolver`. */
+/** Forward and reverse DNS lookups. A failed lookup rejects with a one-line error, as in `DnsResolver`. */
 export interface HostLookup {
   /** Resolves a host to all its IP addresses. An IP address resolves to itself. */
   addresses(host: string): Promise<readonly string[]>;

@@ -15,7 +15,7 @@
  */
 import type { MessageType } from "@etcd-ts/raft";
 
-/** The message types of numbered forwards. */
+/** The message types with which a follower forwards numbered proposals to the leader. */
 export const forwardTypes = {
   /** Carries proposals from a follower to the leader. */
   forward: 100 as MessageType,

@@ -3,7 +3,7 @@
  * response out. The transport enforces limits and deadlines, so a handler never sees an oversized body.
  */
 
-/** A request whose body has arrived. */
+/** An HTTP request whose body has been received completely. */
 export interface HttpRequest {
   readonly method: string;
   /** The path as it was sent, still percent-encoded, without the query; always starts with `/`. */
@@ -23,8 +23,8 @@ export interface HttpRequest {
    */
   readonly signal: ClientSignal;
   /**
-   * Like `signal`, but not aborted by a half-close; for work that terminates by itself. Absent if it would equal
-   * `signal`.
+   * An abort signal like `signal`, except that the client's half-close does not abort it. Use it for work that terminates by
+   * itself. It is absent if it would be the same as `signal`.
    */
   readonly connectionSignal?: ClientSignal | undefined;
   /**
@@ -34,7 +34,7 @@ export interface HttpRequest {
   readonly webSocket?: AsyncIterable<Uint8Array> | undefined;
 }
 
-/** The subset of `AbortSignal` that handlers use. Creating a real one costs more than the rest of a request. */
+/** The subset of `AbortSignal` that handlers use. Creating a real `AbortSignal` costs more than the rest of a request. */
 export interface ClientSignal {
   readonly aborted: boolean;
   addEventListener(type: "abort", run: () => void, options?: { readonly once: true }): void;
@@ -53,14 +53,14 @@ export interface HttpTls {
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
-  /** Headers sent after `headers`. Share one object between responses: transports cache its encoding. */
+  /** Additional headers, sent after `headers`. Use the same object for many responses, because transports cache its encoding. */
   readonly commonHeaders?: Readonly<Record<string, string>> | undefined;
   /**
    * The response body. An iterable is streamed, with the headers sent immediately, and is ended early if the client
    * disconnects.
    */
   readonly body: string | Uint8Array | AsyncIterable<Uint8Array>;
-  /** The approximate size of a streamed body, if it is known, for rate limits. */
+  /** The approximate size in bytes of a streamed body, if it is known. Rate limits use this size. */
   readonly estimatedBytes?: number | undefined;
   /** Whether a string body is known to be ASCII, so that the transport can skip computing its byte length. */
   readonly isAscii?: boolean;

@@ -34,7 +34,7 @@ export interface MetricOptions {
 export interface Metrics {
   counter(options: MetricOptions): Counter;
   gauge(options: MetricOptions): Gauge;
-  /** Declares a gauge that is read at scrape time, for values that are tracked anyway. */
+  /** Declares a gauge whose value comes from calling `read` at scrape time. Use it for values that the caller already tracks. */
   gaugeOf(options: MetricOptions, read: () => number): void;
   /** Declares a counter that is read at scrape time. The result of `read` must never decrease. */
   counterOf(options: MetricOptions, read: () => number): void;

@@ -20,7 +20,7 @@ async function fill(store: ObjectStore): Promise<void> {
   for (const name of sortedNames.toReversed()) await store.put(name, Uint8Array.of(1));
 }
 
-/** The cases of the object store contract. */
+/** The test cases that every `ObjectStore` implementation must pass. */
 export const objectStoreContract: readonly ObjectStoreCase[] = [
   {
     name: "returns what was put, and reports a missing object",

@@ -35,28 +35,29 @@ export class ObjectStoreError extends Error {
 
 /** The object store port. A completed `put` or `delete` is visible to every later `get` and `list`. */
 export interface ObjectStore {
-  /** The location, for messages. It contains no credentials. */
+  /** The location of the object store, for use in log and error messages. It contains no credentials. */
   readonly url: string;
   /** Stores an object durably and atomically. A call that rejects may still have stored it. Do not modify `bytes` afterwards. */
   put(name: string, bytes: Uint8Array): Promise<void>;
-  /** Returns the content of an object, which the caller owns. */
+  /** Returns the content of an object. The caller owns the returned array. */
   get(name: string): Promise<Uint8Array>;
   /** Lists the objects at any depth below `folder`, which ends in `/`, sorted by name. A page shorter than `limit` is the last. */
   list(folder: string, options: ListOptions): Promise<ObjectInfo[]>;
-  /** Returns the sorted names of the folders directly in `folder`, which is empty or ends in `/`. */
+  /** Returns the sorted names of the folders directly in `folder`. The argument must be the empty string or end in `/`. */
   folders(folder: string): Promise<string[]>;
   /** Deletes an object. A missing object is not an error. */
   delete(name: string): Promise<void>;
   /**
-   * Reads the encryption keys again, and returns their IDs; the first encrypts new objects. If it rejects, the previous keys stay in
-   * use. A store that cannot encrypt lacks this method.
+   * Reloads the encryption keys, and returns their IDs. The first key encrypts new objects. If the reload fails, the promise
+   * rejects and the previous keys stay in use. A store that cannot encrypt lacks this method.
    */
   reloadKeys?(): Promise<readonly string[]>;
   /**
-   * Stops the store from creating or removing the top-level folder `name`, so that a `put` below it fails while it is missing.
-   * Returns the folder's path, for messages. Only a file system store, which looks empty while it is not mounted, has this method.
+   * Stops the store from creating or removing the top-level folder `name`, so that a `put` into the folder fails while the folder
+   * is missing. Returns the folder's path, for use in messages. Only a file system store has this method, because an unmounted
+   * file system looks like an empty store.
    */
   readonly pinFolder?: ((name: string) => string) | undefined;
-  /** Releases connections. Operations in progress and later ones reject. */
+  /** Closes the connections. Operations that are in progress or start later are rejected. */
   close(): void;
 }

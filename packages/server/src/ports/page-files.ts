@@ -1,6 +1,6 @@
-/** The prebuilt static files of a web page, with their content encodings. */
+/** Port for the prebuilt static files of a web page, each of which may be available in several content encodings. */
 
-/** One file, ready to be sent. */
+/** One static file of a web page, with its headers and encoded content. */
 export interface PageFile {
   /** Value of the header `Content-Type`. */
   readonly type: string;
@@ -10,7 +10,7 @@ export interface PageFile {
   readonly forms: Readonly<Record<string, Uint8Array>>;
 }
 
-/** Finds the files of one page. */
+/** Looks up the static files of one web page. */
 export interface PageFiles {
   /** Returns a file by its relative path, such as `index.html`, or undefined if there is none. */
   find(path: string): PageFile | undefined;

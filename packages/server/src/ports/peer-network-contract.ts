@@ -74,7 +74,7 @@ async function* pieces(...texts: readonly string[]): AsyncGenerator<Uint8Array> 
 
 const question = (path: string): PeerRequest => ({ method: "POST", path, body: new TextEncoder().encode("hello") });
 
-/** Every peer network passes all of these cases. */
+/** The test cases that every `PeerNetwork` implementation must pass. */
 export const peerNetworkContract: readonly PeerNetworkCase[] = [
   {
     name: "delivers messages whole, in order and to their addressee only",

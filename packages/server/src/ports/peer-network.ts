@@ -12,7 +12,7 @@ export interface PeerRequest {
   readonly method: "GET" | "POST";
   readonly path: string;
   readonly body: Uint8Array;
-  /** The IP address to connect to, instead of the first one of the URL's host. TLS still verifies the host. */
+  /** The IP address to connect to, instead of the first address that the URL's host resolves to. TLS still verifies the host name. */
   readonly address?: string | undefined;
 }
 
@@ -43,8 +43,8 @@ export interface PeerReceiver {
   /** Reports that messages to this peer are being dropped. */
   onUnreachable(id: bigint): void;
   /**
-   * Reports that the peer's process has probably exited: it refuses connections and none is left open. Repeated while
-   * that holds.
+   * Reports that the peer's process has probably exited, because the peer refuses new connections and has no open ones. It is
+   * called repeatedly for as long as this remains true.
    */
   onGone(id: bigint): void;
   /** Reports that entries for a peer were dropped, because it cannot apply an extension request among them. */
@@ -70,17 +70,23 @@ export interface PeerIdentity {
   readonly guards?: readonly PeerGuard[];
 }
 
-/** Adds identity headers to a member's peer traffic, and checks the headers that peers send. Go etcd and earlier releases send none. */
+/**
+ * Adds identity headers to a member's peer traffic, and checks the identity headers that peers send. Go etcd and earlier releases
+ * send no such headers.
+ */
 export interface PeerGuard {
-  /** Returns the headers for every request and response, with lowercase names. */
+  /** Returns the HTTP headers to send with every peer request and response. Their names are lowercase. */
   headers(): Readonly<Record<string, string>>;
   /**
-   * Returns why this member must not exchange Raft traffic with a process of its cluster, or undefined if it may. `headers` are those
-   * of an incoming request, or of any response to a stream request. If a refused peer reports that this member was removed, the
-   * report is ignored.
+   * Returns the reason why this member must not exchange Raft messages with a peer process of the same cluster, or undefined if it
+   * may. `headers` are the headers of an incoming request, or of any response to a stream request. If a refused peer reports that
+   * this member was removed, the report is ignored.
    */
   refusal(peerId: bigint, headers: PeerResponse["headers"]): string | undefined;
-  /** Returns whether to ignore a response with these headers that says this member was removed, even if the sender is not refused. */
+  /**
+   * Returns true if a response with these headers, which says that this member was removed, must be ignored even though `refusal`
+   * accepts its sender.
+   */
   doubtsRemoval?(headers: PeerResponse["headers"]): boolean;
 }
 
@@ -95,8 +101,8 @@ export interface PeerRelease {
   /** The version that the peer reports, such as `3.6.5`. */
   readonly version: string;
   /**
-   * Whether the peer is etcd-ts and not upstream etcd. If so it has a v2 store, and reads every log entry format unless
-   * `isFirstRelease`.
+   * Whether the peer runs etcd-ts instead of Go etcd. Such a peer has a v2 store and, unless `isFirstRelease` is set, can read
+   * every log entry format.
    */
   readonly isOurs: boolean;
   /** True if the peer runs the first etcd-ts release (commit 0d187ec), which silently skips unknown entries, such as auth requests. */
@@ -117,15 +123,15 @@ export interface PeerClient {
 
 /** The network of one member: `peer/peer-transport.ts`, or a fake. */
 export interface PeerNetwork extends PeerClient {
-  /** Starts delivering to the receiver. Call it once; peers may be added earlier. */
+  /** Starts delivering incoming messages to `receiver`. Call it only once. Peers may be added before this call. */
   start(receiver: PeerReceiver): void;
-  /** Sends a message to the peer it names, at the end of the event-loop turn or before. Never blocks; may drop. */
+  /** Sends a message to the peer `message.to`, no later than the end of the event loop turn. It never blocks, and may drop the message. */
   send(message: Message): void;
   /** Sends the queued messages now, without waiting for the end of the turn. */
   flush(): void;
   /**
-   * Checks whether a member accepts a snapshot as key-value pairs. etcd-ts members do; upstream etcd would replace its
-   * database with them and never start again. Rejects if the member does not respond.
+   * Checks whether a member accepts a snapshot in the form of key-value pairs, as etcd-ts members do. A Go etcd member would
+   * replace its database file with such a snapshot, and never start again. Rejects if the member does not respond.
    */
   takesPairs(id: bigint): Promise<boolean>;
   /**

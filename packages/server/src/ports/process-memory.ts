@@ -6,17 +6,17 @@ export interface MemoryUse {
   readonly anonymousBytes: number;
   /** Resident pages of mapped files, mostly the store's. The kernel reclaims them when it needs to. */
   readonly mappedBytes: number;
-  /** Bytes in buffers outside the JavaScript heap, including garbage. */
+  /** Number of bytes in buffers outside the JavaScript heap, including buffers that have not been garbage-collected yet. */
   readonly bufferBytes: number;
-  /** The share of the JavaScript heap's own limit that is in use, from 0 to 1. */
+  /** The fraction of the JavaScript heap limit that is in use, from 0 to 1. */
   readonly heapShare: number;
 }
 
 /** Measures and releases the memory of the process. No method throws. */
 export interface ProcessMemory {
-  /** The limit that the process should stay under, in bytes. */
+  /** The memory limit that the process should stay under, in bytes. */
   readonly limitBytes: number;
-  /** Measures the memory now, in some tens of microseconds. */
+  /** Measures the process's current memory use. A call takes some tens of microseconds. */
   measure(): MemoryUse;
   /** Runs a full garbage collection and returns free memory to the operating system. Blocks for milliseconds or more. */
   collect(): void;

@@ -67,7 +67,7 @@ export class SimulatedNetwork {
     void this.#ends.get(id)?.close();
   }
 
-  /** A client for members that have not joined yet. */
+  /** A `PeerClient` for processes that have not joined the cluster yet. */
   get client(): PeerClient {
     return { ask: (url, request) => this.ask(undefined, { url, request }) };
   }

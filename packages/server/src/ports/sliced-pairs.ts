@@ -36,7 +36,7 @@ async function* single(content: AsyncIterable<BackendPair>): AsyncGenerator<Pair
   for await (const pair of content) yield { bucket: pair.bucket, entries: [pair] };
 }
 
-/** Groups consecutive pairs of the same bucket into slices. */
+/** Yields one slice for each run of consecutive key-value pairs that belong to the same bucket. */
 export function* sliced(pairs: Iterable<BackendPair>): Generator<PairSlice> {
   let slice: BackendPair[] = [];
   for (const pair of pairs) {

@@ -1,8 +1,8 @@
 /** Signs and verifies JSON Web Tokens (JWT), with a key that all members share. */
 export interface TokenSigner {
   /**
-   * Checks, at a limited rate, whether the keys have changed, and returns true if so. Earlier verification results are
-   * then invalid.
+   * Returns true if the signing keys have changed, in which case earlier verification results are invalid. The check for changes
+   * is rate-limited.
    */
   refresh(): boolean;
   /** Signs a token for a user; rejects if only a public key is configured. */
@@ -24,9 +24,9 @@ export interface VerifiedToken extends SignedUser {
   readonly expiresMs: number | undefined;
 }
 
-/** The keys that tokens are signed and verified with, as the flag `--auth-token` names them. */
+/** The keys with which tokens are signed and verified, as configured by the `--auth-token` flag. */
 export interface SigningConfig {
-  /** The algorithm by its name in RFC 7518, like RS256. */
+  /** The name of the signing algorithm in RFC 7518, such as RS256. */
   readonly method: string;
   /** Path of the public key; empty if there is none. */
   readonly publicKeyFile: string;

@@ -5,14 +5,14 @@ export interface WebRequest {
   readonly url: string;
   /** Fields sent as a form-encoded body. If absent, there is no body. */
   readonly form?: Readonly<Record<string, string>>;
-  /** Timeout for the response. If absent there is none, as a watch requires. */
+  /** Timeout for the response, in milliseconds. Omit it to wait indefinitely, as a watch must. */
   readonly timeoutMs?: number;
 }
 
 /** The response of an external HTTP server. */
 export interface WebResponse {
   readonly status: number;
-  /** Headers by their names in lower case. */
+  /** A map from lowercase header name to value. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: string;
 }

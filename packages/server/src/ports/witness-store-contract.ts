@@ -18,7 +18,7 @@ export interface WitnessStoreCase {
 const name = "witness/record";
 const racerCount = 8;
 
-/** The cases of the witness store port. */
+/** The test cases that every `WitnessStore` implementation must pass. */
 export const witnessStoreContract: readonly WitnessStoreCase[] = [
   {
     name: "a swap takes effect only on the expected version",

@@ -16,21 +16,24 @@ export interface VersionedObject {
 export interface Swap {
   /** The version that the object must have; undefined if it must not exist. */
   readonly expected: string | undefined;
-  /** The new content. It must differ from every earlier content of the object, because a version can be a hash of the content. */
+  /** The new content. It must differ from all earlier contents of the object, because the object's version may be a hash of its content. */
   readonly bytes: Uint8Array;
 }
 
 /** The witness store port. Of all swaps that expect the same version, at most one takes effect. */
 export interface WitnessStore {
-  /** The location, for messages. It contains no credentials. */
+  /** The location of the witness store, for use in log and error messages. It contains no credentials. */
   readonly url: string;
-  /** Returns the object, or undefined if it does not exist. A client's cache can make it stale: only a swap proves a version current. */
+  /**
+   * Returns the object, or undefined if it does not exist. The result may be stale because of client caching: only a successful
+   * swap proves that its version is current.
+   */
   read(name: string): Promise<VersionedObject | undefined>;
   /**
    * Resolves true if the content was stored durably, and false if the condition failed. The swap may have taken effect even if it
    * resolves false, because S3 and NFS clients repeat a request whose response was lost. If it rejects, it may still take effect later.
    */
   swap(name: string, swap: Swap): Promise<boolean>;
-  /** Releases connections. Operations in progress and later ones reject. */
+  /** Closes the connections. Operations that are in progress or start later are rejected. */
   close(): void;
 }

@@ -1,16 +1,16 @@
 /**
- * The links from one member to others in simulations. Every message is encoded and decoded with the codecs and the
- * state of the two real streams, in pieces as from a socket. So members share no memory, and any field that the codecs
- * drop is missing in simulations too.
+ * Simulates the links from one member to its peers. Every message goes through the same stateful codecs as on the two real
+ * streams, and is decoded in chunks, as if it came from a socket. As a result, members share no memory, and any field that the
+ * codecs drop is missing in simulations too.
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
 import { AppendDecoder, AppendEncoder, EntriesEncoder, MessageDecoder, MessageEncoder } from "../index.ts";
 
-/** The interval, in encoded pieces, at which a piece is split in two before it is decoded. */
+/** One in this many encoded pieces is split in two before it is decoded. */
 const wholePieces = 8;
 
-/** All peer connections of one member process. */
+/** The simulated links from one member process to all of its peers. */
 export class WireLinks {
   readonly #from: bigint;
   readonly #entries = new EntriesEncoder();

@@ -10,7 +10,7 @@ export interface DiskOperation {
 }
 type ContentsKind = "write" | "truncate" | "preallocate" | "datasync" | "sync";
 
-/** A fault of one operation: an error or, for a sync, a false report of success. */
+/** A fault injected into one disk operation: an error code, or "skip" for a sync that reports success without syncing. */
 export type DiskFault = DiskErrorCode | "skip";
 
 /** Thrown by the synchronous operations of a fake disk whose power is off. */

@@ -1,15 +1,15 @@
 /**
- * A scripted clock for tests and simulations: time passes only in `advance`.
- * Timers run in order of their due time, equal times in the order they were set, each seeing `nowMs()` as its own
- * due time. A turn ends after every timer and when `runTurn` is called: only then does `endOfTurn` work run, so that
- * batching behaves as on the real event loop. The same calls give the same order, always.
+ * A fake clock for tests and simulations, in which time passes only in `advance`. Timers run in order of their due time, and
+ * timers with equal times in the order in which they were set. While a timer runs, `nowMs()` returns its due time. A turn ends
+ * after every timer and when `runTurn` is called. Only then do `endOfTurn` callbacks run, so that batching behaves as on the real
+ * event loop. The order of execution is deterministic.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Clock, Timer } from "../index.ts";
 
 interface PendingTimer {
   readonly dueMs: number;
-  /** The creation order among all timers, which breaks ties. */
+  /** The position of this timer in the order of creation, which decides between timers with the same due time. */
   readonly sequence: number;
   readonly run: () => void;
   /** Whether the timer has run or was cancelled. A cancelled timer stays in the heap until it reaches the top. */
@@ -17,14 +17,14 @@ interface PendingTimer {
 }
 
 const startOf2020Ms = 1_577_836_800_000;
-/** Maximum number of consecutive turns. Work that keeps scheduling another turn is an infinite loop. */
+/** Maximum number of consecutive event loop turns. Work that schedules more turns is treated as an infinite loop. */
 const turnsMax = 10_000;
-/** Maximum number of timers in one `advance`. More indicate a timer that re-arms itself with no delay. */
+/** Maximum number of timers that one `advance` call runs. Exceeding it indicates a timer that re-arms itself with no delay. */
 const timersMax = 10_000_000;
 
 /** A `Clock` that advances only when the test advances it. */
 export class FakeClock implements Clock {
-  /** The result of `isBusy`. Nothing takes real time here, so the test sets it. */
+  /** The value that `isBusy` returns. Tests set it, because a fake clock cannot measure real load. */
   seemsBusy = false;
   #nowMs = 0;
   #wallOffsetMs: number;

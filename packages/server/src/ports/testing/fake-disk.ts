@@ -28,7 +28,7 @@ import { FakeOpenFile } from "./fake-open-file.ts";
 export interface FakeDiskOptions {
   readonly random: Random;
   readonly clock?: Clock;
-  /** Returns the duration of an operation. It requires a clock. */
+  /** Returns how long an operation takes, in milliseconds. It has an effect only if `clock` is set. */
   readonly delayMs?: (operation: DiskOperation) => number;
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
   /** Maximum total size of all files in bytes. Growing a file beyond this total fails with ENOSPC. */
@@ -38,7 +38,7 @@ export interface FakeDiskOptions {
 }
 
 const traceLinesMax = 1_000_000;
-/** Returns a promise that never settles. A shared one would keep every waiting process in memory. */
+/** Returns a new promise that never settles. A single shared promise would keep every simulated process that awaits it in memory. */
 const stopped = () => new Promise<never>(() => {});
 
 /** The disk of one simulated machine. */
@@ -50,7 +50,7 @@ export class FakeDisk implements Disk {
   #cutAt = Number.POSITIVE_INFINITY;
   #reportOff: () => void = () => {};
   #isOff = false;
-  /** Settles when the power goes off. */
+  /** Resolves when the simulated power cut happens. */
   readonly whenOff: Promise<void>;
 
   constructor(options: FakeDiskOptions, root: FakeDirectory = new FakeDirectory()) {
@@ -80,7 +80,7 @@ export class FakeDisk implements Disk {
     this.#cutAt = number;
   }
 
-  /** Turns the power off, and returns a new disk with the surviving state. Its options may differ. */
+  /** Turns the power off, and returns a new disk with the surviving state. `options` override this disk's options for the new one. */
   cutPower(options: Partial<FakeDiskOptions> & { survival?: Survival } = {}): FakeDisk {
     this.#turnOff();
     const { random } = this.#options;

@@ -11,19 +11,22 @@ import type { Random } from "../index.ts";
 /** The size of an atomic disk write. */
 export const sectorBytes = 512;
 
-/** Which unsynced changes survive a power cut: none, all, the earliest ones, or a mix of sectors. */
+/**
+ * The options for which unsynced changes survive a power cut: none, all, only the earliest ones (`prefix`), or a random mix of
+ * sectors (`mixed`).
+ */
 export const survivals = ["none", "all", "prefix", "mixed"] as const;
 export type Survival = (typeof survivals)[number];
 
 interface Change {
-  /** Bytes written at `position`, or nothing for a change of length alone. */
+  /** The bytes written at `position`; undefined if the change only sets the file's length. */
   readonly bytes: Uint8Array | undefined;
   readonly position: number;
   /** Length of the file after this change. */
   readonly sizeBytes: number;
 }
 
-/** A file that remembers which changes were not synced. */
+/** An in-memory file that tracks which of its changes have not been synced. */
 export class FakeFile {
   readonly kind = "file";
   #current: SparseBytes;
@@ -69,7 +72,7 @@ export class FakeFile {
     for (const change of this.#unsynced.splice(0, count)) apply(change, this.#durable);
   }
 
-  /** Fails a sync as Linux does: the changes are marked clean without being written, and stay visible. */
+  /** Simulates a failed sync as on Linux: the unsynced changes are marked clean without being written, and stay visible to reads. */
   forgetUnsynced(): void {
     this.#unsynced = [];
   }

@@ -1,4 +1,4 @@
-/** Metrics that a test can read back: counters and gauges by name, histograms as the number of their observations. */
+/** A metrics implementation whose values a test can read by name. A histogram's value is the number of its observations. */
 import type { Counter, Gauge, Histogram, MetricOptions, Metrics } from "../index.ts";
 
 /** An in-memory `Metrics` for tests. Series of the same name are distinguished by their labels. */

@@ -1,7 +1,7 @@
 /**
- * Cluster-wide alarms: NOSPACE (a member's quota is used up, writes stop) and CORRUPT (members disagree). Replicated:
- * raised and cleared by committed entries only. Kept in the bucket `alarm` as etcd keeps them: the encoded
- * `AlarmMember` is the key, the value is empty. Raising or clearing twice does nothing the second time.
+ * Stores the cluster-wide alarms: NOSPACE (a member has exceeded its quota, so writes are rejected) and CORRUPT (members' data
+ * differs). Only committed entries raise and clear alarms, and both operations are idempotent. As in etcd, an alarm is a record in
+ * the `alarm` bucket whose key is the encoded `AlarmMember` and whose value is empty.
  */
 import { AlarmMember, AlarmType } from "@etcd-ts/proto";
 import { type Backend, buckets, type Metrics } from "../../ports/index.ts";

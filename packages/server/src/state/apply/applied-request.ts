@@ -37,7 +37,7 @@ export type RequestField = keyof AppliedResponses;
 
 /** The result of applying a compaction. The space is reclaimed asynchronously. */
 export interface CompactionApplied {
-  /** The revision of the store at the compaction. */
+  /** The store's current revision when the compaction was applied. */
   readonly revision: number;
   /** Resolves when the compacted revisions are gone from the store (`physical` compactions wait for it). */
   readonly done: Promise<void>;

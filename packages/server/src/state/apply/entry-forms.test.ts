@@ -79,7 +79,7 @@ test("entriesForRelease() returns undefined for an unknown release if some relea
     assert.equal(entriesForRelease([entry(fromHex(young.put)), entry(fromHex(said), 2)], undefined), undefined);
 });
 
-test("converting a batch creates new objects, because encoders identify a batch by its first entry", () => {
+test("entriesForRelease() copies even the unchanged entries of a batch that it converts, because encoders identify a batch by its first entry", () => {
   const run = [entry(fromHex(young.put)), entry(fromHex(old.v2Version), 2)];
   const changed = entriesForRelease(run, "3.7.1")!;
   assert.deepEqual(changed[0], run[0]);
@@ -87,7 +87,7 @@ test("converting a batch creates new objects, because encoders identify a batch 
   assert.equal(toHex(run[1]!.data), old.v2Version, "the log keeps its own");
 });
 
-test("3.6 is the first release that cannot read v2 requests", () => {
+test("a bare v2 request is sent unchanged to releases before 3.6, and is converted for 3.6 and later", () => {
   for (const release of ["3.0.0", "3.5.21"]) assert.equal(inForm(old.v2Version, release), old.v2Version);
   for (const release of ["3.6.0-alpha.0", "3.6.5", "3.10.0", "4.0.0"])
     assert.notEqual(inForm(old.v2Version, release), old.v2Version);

@@ -32,7 +32,10 @@ import { recordAttributes, recordClusterVersion } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
 import { carriedData, carry, type LogRequest, readLogRequest } from "./log-request.ts";
 
-/** The range of protobuf tags from `put` to `lease_checkpoint`. Nearly every entry starts with one of them and needs no conversion. */
+/**
+ * The first and the last protobuf tag of the fields from `put` to `lease_checkpoint`. Nearly every entry starts with a tag in this
+ * range, and needs no conversion.
+ */
 const putTag = 0x22;
 const leaseCheckpointTag = 0x5a;
 const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
@@ -43,7 +46,7 @@ const withSeveralForms: ReadonlySet<string | undefined> = new Set<LogRequest["fi
   "authUserAdd",
   "authUserChangePassword",
 ]);
-/** Requests that change state, and that the first release skips. */
+/** The request types that change state, but that the first etcd-ts release skips. */
 const skippedByFirstRelease: ReadonlySet<string | undefined> = new Set<LogRequest["field"]>([
   "authEnable",
   "authDisable",
@@ -102,7 +105,7 @@ export function unsupportedExtensionIn(entries: Entry[], supported: readonly str
   return unsupported;
 }
 
-/** Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` does so for any entry. */
+/** Applies `rewrite` to the data of each entry that may need conversion. Returns undefined if `rewrite` returns undefined for any entry. */
 function rewriteEntries(
   entries: Entry[],
   rewrite: (request: LogRequest, data: Uint8Array) => Uint8Array | undefined,
@@ -124,7 +127,10 @@ function rewriteEntries(
   return changed ?? entries;
 }
 
-/** Decodes a request, or returns undefined if this release does not know its form. The member that applies it reports the error. */
+/**
+ * Decodes a request, or returns undefined if this release cannot decode it. The error is reported later, by the member that
+ * applies the entry.
+ */
 function readOrUndefined(data: Uint8Array): LogRequest | undefined {
   try {
     return readLogRequest(data);
@@ -160,8 +166,8 @@ function inOldForm(
 }
 
 /**
- * Sets a password derived from the hash. etcd 3.4 ignores `hashedPassword`, and would otherwise store an empty password that
- * anyone could use.
+ * Returns the request with a plaintext password that is derived from `hashedPassword`, or undefined if it needs none. etcd 3.4
+ * ignores `hashedPassword`, and would otherwise store an empty password that anyone could use.
  */
 function withPassword({ id: headerId, username, authRevision, field, raw }: RequestOfV3): Uint8Array | undefined {
   const codec = field === "authUserAdd" ? AuthUserAddRequest : AuthUserChangePasswordRequest;

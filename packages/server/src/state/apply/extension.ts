@@ -1,8 +1,9 @@
 /**
- * Replicated state that only etcd-ts has. Its log entries share one field of InternalRaftRequest, and name their kind. Members
- * advertise the kinds that they can apply on every peer connection, and are never sent any other (`entry-forms.ts`).
+ * Extensions: replicated state that only etcd-ts has. The log entries of all extensions share one field of InternalRaftRequest,
+ * and each entry names its kind. On every peer connection, a member advertises the kinds that it can apply, and it is never sent
+ * an entry of another kind (`entry-forms.ts`).
  *
- * An `Extension` declares all that the core must know about such state. `features/extensions.ts` lists them.
+ * An `Extension` declares everything that the core must know about such state. `features/extensions.ts` lists all extensions.
  */
 
 import { type EtcdError, ExtensionRequest } from "@etcd-ts/proto";
@@ -37,19 +38,25 @@ export interface CoreState {
   readonly metrics: Metrics;
 }
 
-/** The opened state of an extension on one member. */
+/** The state that an extension holds on one member, as returned by the extension's `open`. */
 export interface ExtensionState {
-  /** Applies a payload deterministically and returns the proposer's response. Throws an `EtcdError` to reject it on every member. */
+  /**
+   * Applies an entry's payload deterministically, and returns the response for the proposer. Throws an `EtcdError` to reject the
+   * entry on every member.
+   */
   apply(payload: Uint8Array, from: EntryOrigin): unknown;
   /** Reads the state again, after a snapshot has replaced the backend's content. */
   reload(): void;
   /** The error for requests that change data, while this state makes the cluster read-only. */
   readonly readOnlyRefusal?: EtcdError | undefined;
-  /** Whether a running member must do some work before it applies the next entry. */
+  /** Whether the next entry must wait for work that only a running member can do, such as a replica's installation of a checkpoint. */
   readonly blocksEntries?: boolean;
 }
 
-/** Describes when members that lack an extension would diverge, and so are ignored (`member/cluster/extension-fence.ts`). */
+/**
+ * Describes when to ignore the members that lack an extension, because their state would diverge (see
+ * `member/cluster/extension-fence.ts`).
+ */
 export interface Fence<State> {
   isInUse(state: State): boolean;
   /** The missing capability, as text that completes the warning "ignoring a member whose release cannot …". */
@@ -62,9 +69,9 @@ export interface Fence<State> {
 
 /** The consequences of an export to Go etcd, which drops an extension's records. */
 export interface ExtensionExport {
-  /** Whether the WAL may hold writes that this state rejects, and that Go etcd would apply. */
+  /** Whether the WAL may contain writes that this extension rejects, but that Go etcd would apply. */
   readonly rejectsWrites?: boolean;
-  /** A warning for the operator about what is lost. */
+  /** A warning for the operator about the data that the export loses. */
   readonly warning?: string | undefined;
 }
 
@@ -72,7 +79,7 @@ export interface ExtensionExport {
 export interface Extension<State extends ExtensionState = ExtensionState> {
   /** The kinds of the extension's log entries, oldest first. A payload change that an earlier release would misread needs a new kind. */
   readonly kinds: readonly [string, ...string[]];
-  /** The key prefix of the extension's records in bucket "meta", such as `state/quota/`. */
+  /** The key prefix of the extension's records in bucket "meta", such as `quota/`. */
   readonly keyPrefix: string;
   /**
    * Whether the state belongs to the data or to the cluster. Like the keys, `data` state is copied to snapshot files, restored
@@ -80,9 +87,9 @@ export interface Extension<State extends ExtensionState = ExtensionState> {
    * Like the member list, `cluster` state stays with this cluster, and can also be changed on a read-only replica.
    */
   readonly scope: "data" | "cluster";
-  /** Set if a cluster that is restored from a continuous backup keeps the records, although their scope is `cluster`. */
+  /** True if a cluster that is restored from a continuous backup keeps the extension's records, although its `scope` is `cluster`. */
   readonly survivesRestore?: boolean;
-  /** Set if `apply` authorizes its entries. Otherwise they need the root role. */
+  /** True if `apply` does its own authorization of the extension's entries. Otherwise, they require the root role. */
   readonly authorizesItself?: boolean;
   /** The rule for ignoring members that lack this extension. Absent if the state never changes the result of other entries. */
   readonly fence?: Fence<State>;
@@ -133,14 +140,17 @@ export class Extensions {
     return this.#byKind.get(kind);
   }
 
-  /** Returns the opened state of a listed extension. */
+  /** Returns this member's state of an extension, which must be listed in `features/extensions.ts`. */
   stateOf<State extends ExtensionState>(extension: Extension<State>): State {
     const state = this.#states.get(extension);
     assert(state !== undefined, "the extension is listed in features/extensions.ts");
     return state as State;
   }
 
-  /** Returns the fence of an extension that is in use, and whose first kind is not among a peer's `kinds`. */
+  /**
+   * Returns the fence of an extension that is in use and that a peer lacks, or undefined if there is none. A peer lacks an
+   * extension if its `kinds` do not include the extension's first kind.
+   */
   fenceAgainst(kinds: readonly string[] | undefined): Fence<ExtensionState> | undefined {
     for (const [extension, state] of this.#states) {
       if (extension.fence?.isInUse(state) === true && kinds?.includes(extension.kinds[0]) !== true)
@@ -149,7 +159,7 @@ export class Extensions {
     return undefined;
   }
 
-  /** Reloads every state, after a snapshot has replaced the backend's content. */
+  /** Reloads the state of every extension, after a snapshot has replaced the backend's content. */
   reload(): void {
     for (const state of this.#opened) state.reload();
   }
@@ -165,7 +175,7 @@ export function snapshotPrefixesOf(extensions: readonly Extension[]): readonly s
   return extensions.filter(({ scope }) => scope === "data").map(({ keyPrefix }) => keyPrefix);
 }
 
-/** Encodes the request to propose as the field `extension`. */
+/** Encodes an `ExtensionRequest`, which is proposed as the `extension` field of an InternalRaftRequest. */
 export function encodeExtension(kind: string, payload: Uint8Array): Uint8Array {
   return ExtensionRequest.encode({ kind, payload });
 }

@@ -20,16 +20,25 @@ export type LogRequest = (
   | { readonly field: "v2"; readonly id: bigint; readonly request: Request }
 ) & { readonly isCarried?: true };
 
-/** The `range_end` that marks a range request whose key is another entry's data. Client ranges never go through the log. */
+/**
+ * The `range_end` that marks a Range request as a wrapper, whose key is another entry's data. No confusion is possible, because
+ * clients' Range requests never go through the log.
+ */
 const carrierEnd = new TextEncoder().encode("etcd-ts/entry");
 
 /** A cache of v2 requests proposed by this member, whose entries need no decoding. */
 export interface KnownRequests {
-  /** Returns the cached request with this ID if `data` is the same array that it was encoded into, and otherwise undefined. */
+  /**
+   * Returns the cached request with this ID, provided that `data` is the very array into which the request was encoded. Otherwise
+   * returns undefined.
+   */
   requestOf(id: bigint, data: Uint8Array): Request | undefined;
 }
 
-/** Decodes an entry's data, using `known` if it has the request. Throws `DecodeError` if the data is neither a v2 nor a v3 request. */
+/**
+ * Decodes the request in an entry's data, or takes it from the `known` cache. Throws `DecodeError` if the data is neither a v2 nor
+ * a v3 request.
+ */
 export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequest {
   // Check for a v2 request first, only for speed: a failed attempt to decode it as v3 would cost a stack trace.
   const v2Id = peekV2RequestId(data);
@@ -46,7 +55,7 @@ export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   return wrapInternalRequest({ headerId, field: "range", raw });
 }
 
-/** Returns the data that `carry` wrapped, given an entry that `readLogRequest` reports as carried. */
+/** Unwraps the data that `carry` wrapped in a Range request. Call it only for an entry for which `readLogRequest` sets `isCarried`. */
 export function carriedData(data: Uint8Array): Uint8Array {
   return RangeRequest.decode(peekInternalRequest(data).raw).key;
 }

@@ -25,8 +25,8 @@ import {
 } from "../membership/index.ts";
 
 /**
- * A decoded change, for the Raft core and for the membership. `change` is undefined for a ConfChangeV2, which only ends a joint
- * configuration, and for a change of the witness or the generation.
+ * A decoded configuration change, in the forms that the Raft core and the membership need. `change` is undefined for a
+ * ConfChangeV2, which only ends a joint configuration, and for a change of the witness or the generation.
  */
 export interface CommittedChange {
   readonly raft: ConfChangeV2;
@@ -35,7 +35,7 @@ export interface CommittedChange {
   readonly change: MembershipChange | undefined;
   /** A change of the witness, and the index of its entry. */
   readonly witness?: { readonly change: WitnessChange; readonly index: number };
-  /** The generation that the entry begins. */
+  /** The new cluster generation, if the entry begins one. */
   readonly generation?: Generation;
   /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;

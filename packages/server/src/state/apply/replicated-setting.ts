@@ -1,4 +1,7 @@
-/** The simplest extension: one value that all members agree on, which each entry replaces. */
+/**
+ * Defines a replicated setting, which is the simplest kind of extension: a single value that all members agree on, and that each
+ * of its log entries replaces.
+ */
 import { buckets } from "../../ports/index.ts";
 import type { CoreState, Extension, ExtensionState } from "./extension.ts";
 
@@ -9,7 +12,7 @@ export interface SettingCodec<Value> {
   decode(bytes: Uint8Array): Value;
 }
 
-/** The declaration of a setting. `kind` names its entries and its record, and so can never change. */
+/** The declaration of a replicated setting. `kind` identifies its log entries and its backend record, and so must never change. */
 export interface SettingOptions<Value> extends Omit<Extension<Setting<Value>>, "kinds" | "keyPrefix" | "open"> {
   readonly kind: string;
   readonly codec: SettingCodec<Value>;

@@ -69,13 +69,16 @@ type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
 type KeyField = "put" | "compaction" | "leaseGrant" | "leaseCheckpoint";
 type ClusterField = "alarm" | "clusterVersionSet" | "clusterMemberAttrSet" | "downgradeInfoSet";
 
-/** The remaining request types that etcd defines. Applying them is a no-op. */
+/** The request types that etcd defines, but that have no apply function here. Applying them is a no-op. */
 const withoutEffect: Readonly<Record<Exclude<InternalRequestField, RequestField>, true>> = {
   range: true,
   downgradeVersionTest: true,
 };
 
-/** The requests that a read-only cluster applies. They read, or change only its own alarms, members and tokens. */
+/**
+ * The request types that a read-only cluster still applies. They either only read, or change only that cluster's own alarms,
+ * members and tokens.
+ */
 const allowedWhenReadOnly: ReadonlySet<InternalRequestField> = new Set<InternalRequestField>([
   "alarm",
   "clusterVersionSet",
@@ -142,7 +145,7 @@ export class StateMachine {
 
       const from = { username, authRevision, index };
       if (field === "deleteRange" || field === "txn" || field === "leaseRevoke") {
-        // All checks run in the first slice, so it must run inside this `try`.
+        // Run the first slice inside this `try`, because it makes all the checks that can reject the request.
         const slices = this.#slicesOf(field, raw, from);
         const step = slices.next();
         if (step.done === true) return [id, { error: undefined, response: step.value }, field];
@@ -206,7 +209,8 @@ export class StateMachine {
     if (keys === undefined) throw etcdError("leaseNotFound");
 
     const changes = yield* store.writeInSlices(lessor, function* (txn) {
-      // Sorting a key costs much less than deleting it, so these slices can be larger.
+      // Sort the lease's keys in slices. Sorting a key costs much less than deleting it, so these slices can be larger than those of
+      // the deletion.
       const sorted = yield* sortInSlices(keys, (a, b) => (a < b ? -1 : 1), { keysMax: 8 * store.sliceKeys });
       for (const key of sorted) yield* txn.deleteInSlices(intervalOf(keyBytes(key), EMPTY_BYTES));
     });
@@ -229,8 +233,9 @@ export class StateMachine {
   }
 
   /**
-   * Returns whether a read-only cluster applies a request of its own log. Returns true for an unknown extension kind, so that
-   * applying it stops the member. Rejecting it could diverge from a newer release that has applied it.
+   * Returns whether a request from the cluster's own log is applied while the cluster is read-only. Returns true for an unknown
+   * extension kind, so that applying the request stops the member. Rejecting the request could make this member diverge from a
+   * newer release that has applied it.
    */
   #isAllowedWhenReadOnly(field: InternalRequestField, raw: Uint8Array): boolean {
     if (field !== "extension") return allowedWhenReadOnly.has(field);
@@ -358,7 +363,7 @@ export class StateMachine {
   }
 }
 
-/** Runs the remaining slices of a request. Nothing can reject it any more, so every error is fatal. */
+/** Runs the remaining slices of a request that has begun to apply. The request can no longer be rejected, so every error is fatal. */
 function* rest(slices: Slices<unknown>, { id, field }: { id: bigint; field: SlicedField }): Slices<AppliedRequest> {
   return [id, { error: undefined, response: yield* slices }, field];
 }

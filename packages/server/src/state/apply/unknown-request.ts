@@ -4,7 +4,7 @@
  */
 import { DecodeError, InternalRaftRequest } from "@etcd-ts/proto";
 
-/** Thrown before any part of the entry is applied. It stops the member. */
+/** Thrown for a log entry whose request this release does not know, before any part of the entry is applied. It stops the member. */
 export class UnknownRequestError extends Error {
   override readonly name = "UnknownRequestError";
 

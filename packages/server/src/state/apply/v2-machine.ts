@@ -25,8 +25,8 @@ import { clusterRecordOf } from "./cluster-record.ts";
 
 const membersPath = `${namespaces.members}/members`;
 /**
- * Maximum number of v2 changes that one log entry causes (a write and its expiry, or the removal of a member). Renumbering multiplies
- * the entry's index by this, and so never lowers the v2 index.
+ * Maximum number of v2 changes that one log entry causes (a write and its expiry, or the removal of a member). Renumbering sets
+ * the v2 index to the entry's index times this number, so it never lowers the v2 index.
  */
 const changesPerEntryMax = 2;
 /** The code of the v2 error `Root is read only`. */
@@ -36,7 +36,10 @@ const readOnlyCode = 107;
 export interface V2MachineParts {
   readonly v2: V2Store;
   readonly membership: Membership;
-  /** Returns an error while the cluster is a read-only replica. The tree is then the primary's, and records nothing of this cluster. */
+  /**
+   * Returns an error while the cluster is a read-only replica. A replica's v2 tree is a copy of the primary's, and holds no
+   * records about the replica cluster itself.
+   */
   readonly readOnlyRefusal?: () => EtcdError | undefined;
 }
 
@@ -76,8 +79,8 @@ export class V2Machine {
   }
 
   /**
-   * Records a membership change in the v2 tree. A cluster bootstrapped in the pre-2.0 way stores no members there, so that its v2
-   * indexes are those its clients expect. `legacy` marks the bootstrap entry of such a cluster.
+   * Records a membership change in the v2 tree. A cluster that was bootstrapped as before etcd 2.0 stores no members in the tree,
+   * so that its v2 indexes are the ones that its clients expect. `legacy` marks the bootstrap entry of such a cluster.
    */
   recordChange(change: MembershipChange, { legacy }: { readonly legacy: boolean }): void {
     const isFirst = this.#v2.index === 0;
@@ -97,11 +100,14 @@ export class V2Machine {
     if (this.#recordsMembers) this.#record([recordClusterVersion(version)]);
   }
 
-  /** Sets the v2 index to the same value on all members before the first client write, if the marker exists (`v2/index-marker.ts`). */
+  /**
+   * If the index marker exists (see `v2/index-marker.ts`), sets the v2 index to the same value on all members before the first
+   * client write.
+   */
   #renumberIfMarked({ method, path }: Request, entryIndex: number): void {
     const isClientWrite = method !== v2Methods.sync && method !== v2Methods.quorumGet && path !== indexMarkerPath;
     if (!isClientWrite || this.#v2.peek(indexMarkerPath) === undefined) return;
-    // After a downgrade, Go members that keep their v2 tree would not renumber, and their v2 index would diverge.
+    // Do not renumber after a downgrade: Go etcd members that keep a v2 tree would not do the same, and their v2 index would diverge.
     if (compareMinor(this.#membership.clusterVersion ?? "", firstReleaseWithoutTree) < 0) return;
     this.#record([Request.create({ method: v2Methods.delete, path: indexMarkerPath })]);
     this.#v2.renumber(changesPerEntryMax * entryIndex);

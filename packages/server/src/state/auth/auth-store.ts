@@ -188,7 +188,10 @@ export class AuthStore {
     return this.#changed();
   }
 
-  /** Grants a permission. An existing one for the same range is replaced if it is the role's first with that start key. */
+  /**
+   * Grants a permission to the role `name`. An existing permission for the same range is replaced, but only if it is the role's
+   * first permission with that start key.
+   */
   grantPermission(name: string, permission: authpb.Permission | undefined): AuthRefusal {
     if (permission === undefined) return "permissionNotGiven";
     if (!isGrantable(permission)) return "invalidAuthMgmt";

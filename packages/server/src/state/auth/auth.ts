@@ -15,13 +15,16 @@ export interface Auth {
   readonly clearPasswords: ClearPasswords;
 }
 
-/** The parts that an `Auth` is made of. */
+/** The dependencies and settings from which `openAuth` builds an `Auth`. */
 export interface AuthParts {
   readonly backend: Backend;
   readonly leases: LeasedKeys;
   readonly clock: Clock;
   readonly log: Logger;
-  /** Hashes passwords from members before 3.5, which replicate them in plaintext. If absent, users added by those members cannot log in here. */
+  /**
+   * Hashes the passwords that members before 3.5 replicate in plaintext. If it is absent, users added through those members cannot
+   * log in on this member.
+   */
   readonly passwords?: Pick<Passwords, "hash"> | undefined;
   /** The token TTL; 0 selects etcd's default of five minutes. */
   readonly tokenTtlSeconds: number;

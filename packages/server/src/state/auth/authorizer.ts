@@ -20,7 +20,7 @@ export interface Requester {
   readonly authRevision: number;
 }
 
-/** The requester that has neither a token nor a certificate. */
+/** The anonymous requester, for a request that has neither a token nor a client certificate. */
 export const nobody: Requester = { username: "", authRevision: 0 };
 
 /** A key or key range, in the form that requests use. */
@@ -29,7 +29,10 @@ export interface NamedKeys {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Looks up the keys attached to a lease. `held` returns them as `keyString`s with bounds that enclose them, or undefined if none. */
+/**
+ * Looks up the keys attached to a lease. `held` returns the keys as `keyString`s, with a lower and an upper bound, or undefined if
+ * the lease has no keys.
+ */
 export interface LeasedKeys {
   held(id: bigint): { readonly keys: Iterable<string>; readonly first: string; readonly last: string } | undefined;
 }
@@ -48,7 +51,7 @@ export class Authorizer {
     return this.#store.isEnabled;
   }
 
-  /** Denies every user that lacks the role `root`. */
+  /** Returns an error code unless the requester has the `root` role or authentication is disabled. */
   refusalUnlessRoot({ username }: Requester): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     if (username === "") return "userEmpty";
@@ -75,7 +78,10 @@ export class Authorizer {
     return refusal ?? (request.prevKv ? this.#access("read", by, request) : undefined);
   }
 
-  /** Checks permission for all compares of a transaction and for the operations of both branches. An empty one is always allowed. */
+  /**
+   * Checks permission for all compares of a transaction and for the operations of both branches. An empty transaction is always
+   * allowed.
+   */
   refusalOfTxn(by: Requester, { compare, success, failure }: TxnRequest): AuthRefusal {
     if (!this.#store.isEnabled) return undefined;
     for (const one of compare) {
@@ -99,7 +105,7 @@ export class Authorizer {
     return this.#leased("read", by, id);
   }
 
-  /** Checks permission to read a user: only that user and root may. */
+  /** Checks whether the requester may read the details of the user `name`. Only root and that same user may. */
   refusalOfUserGet(by: Requester, name: string): AuthRefusal {
     const refusal = this.refusalUnlessRoot(by);
     return refusal !== undefined && name === by.username ? undefined : refusal;
@@ -126,7 +132,8 @@ export class Authorizer {
     if (this.refusalUnlessRoot(by) === undefined) return undefined;
     const held = this.#leases.held(id);
     if (held === undefined) return undefined;
-    // This runs for every renewal and every put with the lease. Usually one permission covers all keys, however many.
+    // First check the range that encloses all attached keys, because one permission usually covers them all. Speed matters here: this
+    // runs for every renewal and for every put with the lease.
     const span = { key: keyBytes(held.first), rangeEnd: successor(keyBytes(held.last)) };
     if (this.#access(access, by, span) === undefined) return undefined;
     for (const key of held.keys) {

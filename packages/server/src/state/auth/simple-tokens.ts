@@ -1,12 +1,14 @@
 /**
- * Tokens of the kind "simple": opaque strings that every member knows because they come from the log. Each member expires a token by
- * its own clock, some time after its last use there. As in etcd, none survives a restart, and clients log in again.
+ * Tokens of the kind "simple": opaque strings that every member knows because they come from the log. Each member expires a token
+ * by its own clock, one TTL after the token was last used on that member. As in etcd, no token survives a restart, and clients log
+ * in again.
  *
- * Bounds: at most `countMax` tokens, beyond which the oldest are evicted. Expired ones are dropped when new ones are added.
+ * Bounds: at most `countMax` tokens are kept, beyond which the oldest are evicted. Expired tokens are dropped when new ones are
+ * added.
  */
 import type { Clock } from "../../ports/index.ts";
 
-/** Settings of the tokens that a member keeps. */
+/** Options for a member's store of simple auth tokens. */
 export interface SimpleTokensOptions {
   readonly ttlMs: number;
   readonly countMax?: number;
@@ -17,14 +19,17 @@ export const digestPrefix = "sha256:";
 
 /** Computes the digests that replace the random part of tokens in log entries, so that a reader of the log cannot use the tokens. */
 export interface TokenDigests {
-  /** Returns whether new logins are recorded as digests. */
+  /** Returns whether new logins are recorded with a digest of their token, instead of the token itself. */
   isInUse(): boolean;
   /** Returns the digest of a token's random part, beginning with `digestPrefix`. */
   of(secret: string): string;
 }
 
 const countMaxDefault = 1_000_000;
-/** Maximum number of expired tokens dropped per new token: enough to keep up, and too few to cause a pause. */
+/**
+ * Maximum number of expired tokens that are dropped each time a token is assigned. It is large enough to keep up with expiries,
+ * and small enough not to block the event loop.
+ */
 const dropsMax = 100;
 
 /** The owner record that all of a user's current tokens share. Setting `isGone` invalidates all of them at once. */
@@ -73,7 +78,7 @@ export class SimpleTokens {
     this.#tokens.set(token, { holder, usedMs: this.#issuedMs ?? nowMs, placedMs: nowMs });
   }
 
-  /** Runs `apply`, and counts the TTL of the tokens that it assigns from `issuedMs`. For logins that are applied late. */
+  /** Runs `apply`, and makes the TTL of every token that it assigns start at `issuedMs`. Use it for logins that are applied late. */
   backdate(issuedMs: number, apply: () => void): void {
     this.#issuedMs = issuedMs;
     try {
@@ -83,7 +88,7 @@ export class SimpleTokens {
     }
   }
 
-  /** Returns the token's user and restarts its TTL; undefined for an unknown token. */
+  /** Returns the token's user and restarts the token's TTL. Returns undefined for an unknown, invalidated or expired token. */
   use(token: string): string | undefined {
     const found = this.#tokens.get(token);
     if (found === undefined || found.holder.isGone) return undefined;

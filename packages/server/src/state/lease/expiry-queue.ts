@@ -8,7 +8,7 @@
 import { PlacedHeap } from "../../lib/placed-heap.ts";
 import { type CheckpointItem, type DueItem, fullMs, type Lease } from "./lease.ts";
 
-/** A remaining TTL to write to the log; 0 clears the last checkpoint. */
+/** A lease checkpoint to propose: a lease ID and its remaining TTL. A TTL of 0 clears the lease's last checkpoint. */
 export interface DueCheckpoint {
   readonly id: bigint;
   /** The remaining TTL, in seconds. */
@@ -28,7 +28,7 @@ export class ExpiryQueue {
   readonly #withdrawals = new Set<bigint>();
   readonly #checkpointIntervalMs: number;
 
-  /** Makes empty queues; with `checkpointIntervalMs` 0 there are no checkpoints. */
+  /** Creates empty queues. A `checkpointIntervalMs` of 0 disables lease checkpoints. */
   constructor(checkpointIntervalMs: number) {
     this.#checkpointIntervalMs = checkpointIntervalMs;
   }

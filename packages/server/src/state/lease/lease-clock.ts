@@ -1,9 +1,10 @@
 /**
- * The time that counts against a TTL: monotonic time, less the time in which this member could not have renewed a lease. That is
- * a pause of the process (garbage collection, SIGSTOP, a blocking system call) or a wait for the disk, the quorum or the journal.
+ * The clock against which lease TTLs are measured: monotonic time, minus the time in which this member could not have renewed a
+ * lease. Such an interruption is a pause of the process (garbage collection, SIGSTOP, a blocking system call), or a wait for the
+ * disk, the quorum or the journal.
  *
- * Invariants: it never goes back and never runs faster than real time. At most `graceMs` of each interruption counts, and that much
- * does count, so leases still expire on a member that is merely slow.
+ * Invariants: the clock never goes back, and never runs faster than real time. It advances during the first `graceMs` of each
+ * interruption and then stops, so leases still expire on a member that is merely slow.
  */
 import type { Clock } from "../../ports/index.ts";
 
@@ -19,7 +20,10 @@ export class LeaseClock {
   #readMs: number;
   #tickedMs = never;
   #waitCount = 0;
-  /** The time since which operations passed to `during` have been pending without any of them finishing. Infinite if none is pending. */
+  /**
+   * The time since which the operations passed to `during` have been pending without any of them finishing; `Infinity` if none is
+   * pending.
+   */
   #waitingSinceMs = never;
 
   constructor(clock: Pick<Clock, "nowMs" | "leaptMs">) {
@@ -27,7 +31,7 @@ export class LeaseClock {
     this.#readMs = clock.nowMs() - (clock.leaptMs ?? 0);
   }
 
-  /** Returns the lease time in milliseconds; the origin is arbitrary. */
+  /** Returns the current time of the lease clock in milliseconds. The origin is arbitrary. */
   nowMs(): number {
     const { leaptMs = 0 } = this.#clock;
     const realMs = this.#clock.nowMs() - leaptMs;
@@ -43,7 +47,10 @@ export class LeaseClock {
     this.#tickedMs = this.#readMs;
   }
 
-  /** Returns the result of an operation that renewals depend on. The clock stops while such operations are pending and none ends. */
+  /**
+   * Awaits an operation that lease renewals depend on, and returns its result. The lease clock stops if such operations are
+   * pending and none of them has completed for `graceMs`.
+   */
   async during<Result>(operation: Promise<Result>): Promise<Result> {
     this.nowMs();
     if (this.#waitCount++ === 0) this.#waitingSinceMs = this.#readMs;

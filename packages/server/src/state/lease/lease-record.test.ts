@@ -16,7 +16,7 @@ test("a lease key is the id in 8 bytes, big endian", () => {
   assert.deepEqual([...leaseKey(-1n)], [255, 255, 255, 255, 255, 255, 255, 255]);
 });
 
-test("decodeLeaseRecord() inverts the encoding", () => {
+test("any lease record round-trips through encodeLeaseRecord() and decodeLeaseRecord()", () => {
   const record = fc.record({
     id: fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
     ttl: fc.nat(9_000_000_000),

@@ -9,23 +9,23 @@ export interface LeaseRecord {
   readonly id: bigint;
   /** Granted time to live in seconds. */
   readonly ttl: number;
-  /** Seconds left at the last checkpoint, 0 without one. */
+  /** The remaining TTL in seconds at the last lease checkpoint, or 0 if there is no checkpoint. */
   readonly remainingTtl: number;
 }
 
-/** Returns the store key of a lease. */
+/** Returns the backend key of a lease's record. */
 export function leaseKey(id: bigint): Uint8Array {
   const key = new Uint8Array(8);
   new DataView(key.buffer).setBigInt64(0, id);
   return key;
 }
 
-/** Returns the store value of a lease. */
+/** Encodes a lease as the value of its record in the backend. */
 export function encodeLeaseRecord({ id, ttl, remainingTtl }: LeaseRecord): Uint8Array {
   return leasepb.Lease.encode({ id, ttl, remainingTtl });
 }
 
-/** Reads a store value. Throws proto's `DecodeError` when it is not a lease record. */
+/** Decodes the value of a lease's record in the backend. Throws `DecodeError` if it is not a lease record. */
 export function decodeLeaseRecord(bytes: Uint8Array): LeaseRecord {
   const { id, ttl, remainingTtl } = leasepb.Lease.decode(bytes);
   return { id, ttl, remainingTtl };

@@ -4,20 +4,23 @@
  */
 import type { HeapItem } from "../../lib/placed-heap.ts";
 
-/** An item that the leader examines when it is due. */
+/** An item in one of the leader's lease queues, which is examined at its due time. */
 export interface DueItem extends HeapItem {
-  /** When the lease is next examined, in the leader's monotonic milliseconds. */
+  /** The time at which the lease is next examined, in milliseconds on the leader's lease clock. */
   dueMs: number;
 }
 
-/** A lease, queued by the time of its next expiry check. Until the lease expires, that time is never after its expiry. */
+/**
+ * The state of a lease. Leases are queued by the time of their next expiry check, which for a live lease is never later than
+ * `expiryMs`.
+ */
 export interface Lease extends DueItem {
   readonly id: bigint;
   /** Granted time to live in seconds. */
   readonly ttl: number;
-  /** Seconds left at the last checkpoint, 0 without one. */
+  /** The remaining TTL in seconds at the last lease checkpoint, or 0 if there is no checkpoint. */
   remainingTtl: number;
-  /** When the lease expires, in the leader's monotonic milliseconds; `Infinity` on every other member. */
+  /** The time at which the lease expires, in milliseconds on the leader's lease clock; `Infinity` on every other member. */
   expiryMs: number;
   /** Whether the lease was reported as expired, for revocation. It must not be renewed after that. */
   offered: boolean;
@@ -44,7 +47,10 @@ export function createLease(id: bigint, { ttl, remainingTtl }: { ttl: number; re
   };
 }
 
-/** Returns a lease's initial remaining time: that of its last checkpoint, or else its full TTL. */
+/**
+ * Returns the time in milliseconds from which a lease's countdown starts: the remaining TTL of its last checkpoint, or else its
+ * full TTL.
+ */
 export function fullMs(lease: Lease): number {
   return (lease.remainingTtl > 0 ? lease.remainingTtl : lease.ttl) * 1000;
 }

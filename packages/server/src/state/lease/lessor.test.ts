@@ -158,7 +158,7 @@ describe("expiry", () => {
     assert.equal(lessor.keepAlive(1n).outcome, "renewed");
   });
 
-  test("expired() returns the earliest leases first, up to the limit", () => {
+  test("expired() returns the leases that expired first, up to the limit", () => {
     const { lessor, clock } = setUp();
     lessor.promote(0);
     for (const ttl of [9, 3, 7, 5]) lessor.grant(BigInt(ttl), ttl);
@@ -181,7 +181,7 @@ describe("expiry", () => {
     assert.equal(metrics.value("etcd_debugging_lease_granted_total"), 2);
   });
 
-  test("after a leader change, expiries are rate-limited per second, and none is early", () => {
+  test("after a leader change, at most expiriesPerSecond leases expire per second, and no lease expires early", () => {
     const { lessor, clock } = setUp({ expiriesPerSecond: 10 });
     for (let i = 1; i <= 95; i++) lessor.grant(BigInt(i), i <= 90 ? 5 : 30);
     lessor.promote(0);

@@ -1,12 +1,12 @@
 /**
  * The leases of one member.
  *
- * Grant, revoke, attach, detach and checkpoint are applied from log entries and do not depend on time. Their changes are
- * staged in the store together with everything else the entry changes. Expiry times are volatile, and only the leader
- * tracks them. It only reports expired leases; their revocation goes through the log.
+ * Grant, revoke, attach, detach and checkpoint are applied from log entries and do not depend on time. Their changes are staged in
+ * the store together with everything else that the entry changes. Expiry times are volatile, and only the leader tracks them. The
+ * lessor only reports expired leases, and their revocation goes through the log.
  *
- * Invariants: a lease lives at least as long as its TTL, even across restarts and leader changes; an expired lease is never renewed
- * (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
+ * Invariants: a lease lives at least as long as its TTL, even across restarts and leader changes; an expired lease is never
+ * renewed (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
  */
 import { assert } from "../../lib/assert.ts";
 import { keyBytes, keyString } from "../../lib/key-string.ts";
@@ -33,8 +33,9 @@ export type GrantOutcome =
   | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
 
 /**
- * The outcome of a renewal. With `withdrawCheckpoint`, other members still hold a shorter remaining time: respond to the
- * client only when a checkpoint of 0 was applied, or the lease may end early if the leader changes.
+ * The outcome of a lease renewal. If `withdrawCheckpoint` is true, other members still hold a checkpoint with a shorter remaining
+ * TTL. The caller must then respond to the client only after a checkpoint of 0 has been applied, or the lease could expire early
+ * after a leader change.
  */
 export type KeepAliveOutcome =
   | { readonly outcome: "renewed"; readonly ttl: number; readonly withdrawCheckpoint: boolean }
@@ -42,7 +43,7 @@ export type KeepAliveOutcome =
 
 /** The remaining and the granted TTL of a lease in seconds, and its keys. */
 export interface LeaseTimeToLive {
-  /** The remaining TTL, rounded down. */
+  /** The remaining TTL in seconds, rounded down. */
   readonly ttl: number;
   readonly grantedTtl: number;
   /** Attached keys, sorted; empty unless requested. */
@@ -76,7 +77,7 @@ const checkpointsPerCall = 500;
 
 /** The leases of one member: their replicated state and, on the leader, their expiry times. */
 export class Lessor {
-  /** The time that counts against TTLs; `expired` and `dueCheckpoints` take their `nowMs` from it. */
+  /** The clock against which TTLs are measured. Callers of `expired` and `dueCheckpoints` must take `nowMs` from it. */
   readonly clock: LeaseClock;
   readonly #backend: Backend;
   readonly #options: LessorOptions;
@@ -98,8 +99,8 @@ export class Lessor {
   }
 
   /**
-   * Loads the leases of a store. Attachments are not stored: `attach` must follow for every live key with a lease.
-   * Throws `LeaseCorruptError` for a record that cannot be read.
+   * Loads the leases from the backend. The attachments of keys to leases are not stored, so the caller must then call `attach` for
+   * every live key with a lease. Throws `LeaseCorruptError` for a record that cannot be read.
    */
   static open(parts: LessorParts): Lessor {
     const lessor = new Lessor(parts);
@@ -108,7 +109,7 @@ export class Lessor {
     return lessor;
   }
 
-  /** Reloads everything after a snapshot has replaced the store. `attach` must follow, as after `open`. */
+  /** Reloads all leases after a snapshot has replaced the store. The caller must then `attach` the leased keys again, as after `open`. */
   reload(): void {
     this.demote();
     this.#leases.clear();
@@ -129,12 +130,12 @@ export class Lessor {
     return this.#leases.size;
   }
 
-  /** Returns whether there is such a lease. */
+  /** Returns whether a lease with this ID exists. */
   exists(id: bigint): boolean {
     return this.#leases.has(id);
   }
 
-  /** Creates a lease. `id` was chosen before the entry was proposed; 0 means no lease. */
+  /** Creates a lease. `id` must have been chosen before the entry was proposed; an ID of 0 is rejected. */
   grant(id: bigint, ttl: number): GrantOutcome {
     if (id === 0n) return { outcome: "leaseNotFound" };
     if (ttl > leaseTtlMax) return { outcome: "leaseTtlTooLarge" };
@@ -202,7 +203,7 @@ export class Lessor {
     return this.#held.pairs();
   }
 
-  /** Returns the keys of a lease, sorted; none for an unknown one. */
+  /** Returns the sorted keys that are attached to a lease, or an empty array if the lease is unknown. */
   keys(id: bigint): Uint8Array[] {
     return this.#held.sorted(id).map(keyBytes);
   }
@@ -240,8 +241,8 @@ export class Lessor {
   }
 
   /**
-   * Starts every lease's countdown from its last checkpoint or its full TTL, plus `extendMs` for the time in which it
-   * could not be renewed. Calling it again as leader restarts the countdowns.
+   * Starts every lease's countdown, when this member becomes leader. A lease gets its last checkpointed TTL or else its full TTL,
+   * plus `extendMs` for the time in which it could not be renewed. A repeated call restarts the countdowns.
    */
   promote(extendMs: number): void {
     const nowMs = this.clock.nowMs();
@@ -263,7 +264,10 @@ export class Lessor {
     }
   }
 
-  /** Returns whether a lease exists and has too short a TTL to be checkpointed, so that no unapplied checkpoint affects its renewal. */
+  /**
+   * Returns whether a lease exists and its TTL is too short to be checkpointed. The renewal of such a lease cannot be affected by
+   * a checkpoint that is not applied yet.
+   */
   isShort(id: bigint): boolean {
     const lease = this.#leases.get(id);
     return lease !== undefined && lease.checkpoint === undefined && lease.remainingTtl === 0;
@@ -288,12 +292,15 @@ export class Lessor {
     return this.#leading ? this.#queue.expired(nowMs, limit) : [];
   }
 
-  /** Returns checkpoints to be written through the log, on the leader. */
+  /** Returns the lease checkpoints that are due, which the leader must propose. Returns an empty array on any other member. */
   dueCheckpoints(nowMs: number, limit: number = checkpointsPerCall): DueCheckpoint[] {
     return this.#leading ? this.#queue.dueCheckpoints(nowMs, limit) : [];
   }
 
-  /** Returns up to `limit` checkpoints of 0, which clear the current checkpoints of leases. */
+  /**
+   * Returns up to `limit` checkpoints with a remaining TTL of 0, one for each lease that has a checkpoint. Applying them clears
+   * those leases' checkpoints.
+   */
   withdrawals(limit: number): DueCheckpoint[] {
     const due: DueCheckpoint[] = [];
     for (const id of this.#checkpointed) if (due.push({ id, remainingTtl: 0 }) === limit) break;
@@ -317,7 +324,7 @@ interface LeaseMetrics {
 /** Histogram buckets for lease TTLs, from one second to about three months. */
 const ttlBuckets = Array.from({ length: 24 }, (_, i) => 2 ** i);
 
-/** Declares the series of one member's leases. */
+/** Declares the lease metrics of one member. */
 function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
   const counter = (name: string, help: string): Counter => metrics.counter({ name, help });
   return {

@@ -3,7 +3,7 @@ import { equalBytes, successor } from "../../lib/bytes.ts";
 import { type Backend, type BackendEntry, buckets } from "../../ports/index.ts";
 import { decodeLeaseRecord, type LeaseRecord, leaseKey } from "./lease-record.ts";
 
-/** A lease record that cannot be read, or is stored under another lease's key. */
+/** Thrown for a lease record that cannot be decoded, or that is stored under another lease's key. */
 export class LeaseCorruptError extends Error {
   override readonly name = "LeaseCorruptError";
 }

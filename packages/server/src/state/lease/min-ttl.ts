@@ -3,7 +3,7 @@
  * can renew it. As in etcd, the minimum TTL is therefore 1.5 election timeouts, rounded up to whole seconds.
  */
 
-/** Longest time to live in seconds: beyond it, times in nanoseconds overflow in etcd. */
+/** Maximum lease TTL in seconds. A longer TTL would overflow etcd's times, which are in nanoseconds. */
 export const leaseTtlMax = 9_000_000_000;
 
 /** Returns the minimum TTL in seconds, to which shorter ones are raised: 2 with etcd's defaults (10 ticks of 100 ms). */

@@ -1,30 +1,36 @@
 /**
- * The generations of a cluster (ADR 0033). A cluster begins without one, and each forced recovery adds one to its lineage.
+ * Tracks the generations of a cluster (ADR 0033). A new cluster has none, and each forced quorum recovery appends one to the
+ * cluster's lineage (its list of generations).
  *
- * The log entry is an update of member 0, which Go etcd and earlier releases reject without effect. The record is in bucket
- * `members_removed` under the generation's ID, so those releases treat it as a removed member, and every restore discards it.
+ * The log entry for a generation is an update of member 0, which Go etcd and earlier releases reject without effect. A generation
+ * is stored under its ID in the `members_removed` bucket, so those releases treat it as a removed member, and every restore
+ * discards it.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { computeMemberId, formatId, parseId } from "./ids.ts";
 
 /**
- * Whether a forced recovery may have lost committed writes. `none`: no, the surviving member was part of every commit quorum.
- * `accepted`: the operator has agreed to lose them. `unknown`: neither.
+ * Whether a forced recovery may have lost committed writes. `none`: it cannot have, because the surviving member was part of every
+ * commit quorum. `accepted`: it may have, and the operator has accepted the loss. `unknown`: it may have, and the operator has not
+ * accepted the loss.
  */
 export type GenerationLoss = "none" | "unknown" | "accepted";
 
-/** The history that one forced recovery began. */
+/** One line of a cluster's history, begun by a forced quorum recovery. */
 export interface Generation {
   readonly id: bigint;
   /** The index and term of the last log entry that this generation inherited from the previous one. */
   readonly index: number;
   readonly term: number;
-  /** The index of the last inherited entry that the surviving member knew to be committed. */
+  /** The index of the last entry from the previous generation that the surviving member knew to be committed. */
   readonly commit: number;
   readonly loss: GenerationLoss;
-  /** The ID of the member on whose data the recovery ran. */
+  /** The ID of the member whose data the quorum recovery started from. */
   readonly survivorId: bigint;
-  /** The `addressHash` of the peer URLs at which it ran. In a recovery drill on a copy, they are not the original's. */
+  /**
+   * The `addressHash` of the peer URLs of the member on which the recovery ran. In a recovery drill on a copy of the data, these
+   * differ from the original member's URLs.
+   */
   readonly survivorAddress: bigint;
 }
 
@@ -61,7 +67,10 @@ export function formatLineage(generations: readonly Generation[]): string {
   return generations.slice(-exchangedMax).map(formatGeneration).join(",") || initial;
 }
 
-/** Returns a peer's generations, oldest first; undefined if it sent none that this release can read. */
+/**
+ * Parses the header value that `formatLineage` produces into a peer's generations, oldest first. Returns undefined if the peer
+ * sent none, or if this release cannot parse them.
+ */
 export function parseLineage(text: string | undefined): readonly Generation[] | undefined {
   if (text === initial) return [];
 
@@ -75,7 +84,10 @@ export function generationName(generations: readonly Generation[]): string {
   return current === undefined ? initial : formatId(current.id);
 }
 
-/** Returns how a peer's generation relates to this member's. Neither of two `rival` generations descends from the other. */
+/**
+ * Returns how a peer's generation relates to this member's: the same one, an ancestor (`earlier`), a descendant (`later`), or
+ * neither (`rival`).
+ */
 export function compareLineage(
   peer: readonly Generation[],
   own: readonly Generation[],

@@ -16,7 +16,10 @@ export interface BootstrappedCluster {
   readonly members: readonly ReadonlyMember[];
 }
 
-/** Reads `a=http://1.1.1.1:2380,b=…`; a name may come more than once, empty parts are skipped. */
+/**
+ * Parses a value of `--initial-cluster`, such as `a=http://1.1.1.1:2380,b=…`. A name may appear more than once. Empty items are
+ * skipped.
+ */
 export function parseInitialCluster(text: string): Parsed<InitialCluster> {
   const byName = new Map<string, string[]>();
   for (const part of text.split(",").filter((one) => one !== "")) {
@@ -47,11 +50,14 @@ export function formatInitialCluster(cluster: InitialCluster): string {
   return pairs.sort(compareText).join(",");
 }
 
-/** The member that starts, as its own flags describe it. */
+/** The name and advertised peer URLs of the starting member, from its own flags. */
 export interface LocalMember {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
-  /** Why the advertised URLs differ from the listed ones, if they were compared after resolving them. */
+  /**
+   * A description of how the advertised peer URLs differ from those in the initial cluster, if the two were compared after DNS
+   * resolution.
+   */
   readonly mismatch?: string | undefined;
 }
 
@@ -60,18 +66,21 @@ export function checkBootstrap(cluster: InitialCluster, local: LocalMember): str
   return checkLocalName(cluster, local) ?? checkAdvertised(cluster, local) ?? checkDuplicates(cluster);
 }
 
-/** Returns why this member cannot join an existing cluster. Its URLs are compared with the cluster's later. */
+/**
+ * Returns the reason why this member cannot join an existing cluster, or undefined if it can. Its peer URLs are not checked here,
+ * but later, against the cluster's member list.
+ */
 export function checkJoin(cluster: InitialCluster, local: LocalMember): string | undefined {
   return checkLocalName(cluster, local) ?? checkDuplicates(cluster);
 }
 
-/** Returns why this member cannot bootstrap the discovered cluster, if there is a reason. */
+/** Returns the reason why this member cannot bootstrap the discovered cluster, or undefined if it can. */
 export function checkDiscoveredCluster(cluster: InitialCluster, local: LocalMember): string | undefined {
   if (hasDuplicates(cluster)) return `discovery cluster ${formatInitialCluster(cluster)} has duplicate url`;
   return checkBootstrap(cluster, local);
 }
 
-/** Returns the initial members of the cluster, with the IDs that each of them computes identically. */
+/** Returns the initial members of the cluster with their IDs. Every member computes the same IDs. */
 export function bootstrapCluster(cluster: InitialCluster, token: string): Parsed<BootstrappedCluster> {
   const members = new Map<bigint, ReadonlyMember>();
   for (const [name, urls] of cluster) {
@@ -91,7 +100,10 @@ function checkLocalName(cluster: InitialCluster, { name }: LocalMember): string 
   return `couldn't find local name ${JSON.stringify(name)} in the initial cluster configuration${nameAdvice(name)}`;
 }
 
-/** Returns what to append to an error about the initial cluster if the member's name may be its cause. */
+/**
+ * Returns advice to append to an error about the initial cluster, if the member's name may be the cause. Otherwise returns an
+ * empty string.
+ */
 function nameAdvice(name: string): string {
   const separator = /[,=]/.exec(name)?.[0];
   const setting = "name in the config file, or --name";

@@ -26,7 +26,7 @@ test("encodeMember() escapes the same characters as Go's JSON encoder", () => {
   assert.ok(text(encodeMember({ ...voter, name: '<&>\u2028"' })).includes('"name":"\\u003c\\u0026\\u003e\\u2028\\""'));
 });
 
-test("null lists, missing fields and an ID of 0 are accepted, because Go writes them", () => {
+test("decodeConfigChangeContext() accepts null lists, missing fields and an ID of 0, because Go etcd writes them", () => {
   const context = decodeConfigChangeContext(bytes('{"id":0,"peerURLs":null,"isPromote":true}'), 7n);
   assert.deepEqual(context, {
     ok: true,

@@ -8,7 +8,7 @@ import type { Member } from "@etcd-ts/proto";
 import { quote } from "../../lib/go-json.ts";
 import type { Parsed } from "./urls.ts";
 
-/** An immutable member record, which updates replace. */
+/** An immutable member record. An update replaces it with a new object. */
 export type ReadonlyMember = Readonly<Omit<Member, "peerUrls" | "clientUrls">> & {
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -19,7 +19,7 @@ export interface ConfigChangeContext {
   readonly member: ReadonlyMember;
   /** Whether the change promotes an existing learner to a voter. */
   readonly isPromote: boolean;
-  /** Whether this member bootstrapped the cluster in the way of etcd releases before 2.0. Go members ignore the field. */
+  /** Whether this member bootstrapped the cluster as etcd releases before 2.0 do. Go etcd members ignore the field. */
   readonly legacy: boolean;
 }
 

@@ -88,7 +88,7 @@ test("a learner stays a learner when its addresses change", () => {
   assert.deepEqual([membership.member(1n)!.isLearner, membership.member(1n)!.peerUrls], [true, ["http://x:1"]]);
 });
 
-test("attributes of a removed member are ignored, and those of an unknown member fail an assertion", () => {
+test("setAttributes() ignores a removed member, and throws for an ID that was never a member", () => {
   const { membership } = start();
   membership.apply({ type: "add", member: newMember(1n) });
   membership.apply({ type: "remove", id: 1n });
@@ -97,7 +97,7 @@ test("attributes of a removed member are ignored, and those of an unknown member
   assert.throws(() => membership.setAttributes(2n, { name: "x", clientUrls: [] }), /never a member/);
 });
 
-test("after any sequence of changes, the membership matches a naive model, also after a restart", () => {
+test("after any sequence of membership changes, the members match a naive model, both before and after a restart", () => {
   const id = fc.bigInt({ min: 1n, max: 6n });
   const change: fc.Arbitrary<MembershipChange> = fc.oneof(
     fc.record({

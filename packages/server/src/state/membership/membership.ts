@@ -26,7 +26,7 @@ export type MembershipChange =
   | { readonly type: "remove"; readonly id: bigint; readonly cause?: RemovalCause }
   | { readonly type: "update"; readonly id: bigint; readonly peerUrls: readonly string[] };
 
-/** Why a change is no longer valid, as keys of the error table. */
+/** The error codes for a membership change that is no longer valid when it is applied. */
 export type MembershipRefusal =
   | "membershipIdRemoved"
   | "membershipIdExists"
@@ -35,7 +35,7 @@ export type MembershipRefusal =
   | "membershipNotLearner"
   | "membershipTooManyLearners";
 
-/** Errors that clients get for a rejected change. Between members, the rejection's own message is used. */
+/** A map from each reason for rejecting a membership change to the error that clients get. Between members, the original error is used. */
 export const refusalForClients = {
   membershipIdRemoved: "memberNotFound",
   membershipIdExists: "memberExist",
@@ -51,13 +51,13 @@ export interface DowngradeInfo {
   readonly enabled: boolean;
 }
 
-/** Name and client addresses, which a member publishes once it runs. */
+/** The name and client URLs that a member publishes after it has started. */
 export interface MemberAttributes {
   readonly name: string;
   readonly clientUrls: readonly string[];
 }
 
-/** A stored member or version that cannot be read: the data is damaged. */
+/** Thrown when a stored member record or cluster version is corrupt and cannot be decoded. */
 export class MembershipCorruptionError extends Error {
   override readonly name = "MembershipCorruptionError";
   readonly bucket: Bucket;
@@ -153,7 +153,7 @@ export class Membership {
     return this.#clusterVersion;
   }
 
-  /** The downgrade in progress, if any. */
+  /** The downgrade state. Its `enabled` field is false unless a downgrade is in progress. */
   get downgrade(): DowngradeInfo {
     return this.#downgrade;
   }
@@ -173,7 +173,7 @@ export class Membership {
     return this.#generations;
   }
 
-  /** Applies the entry that begins a generation. A repeated one does nothing. */
+  /** Applies the entry that begins a generation. Does nothing if the generation is already recorded. */
   applyGeneration(generation: Generation): void {
     if (this.#generations.some(({ id }) => id === generation.id)) return;
 

@@ -18,7 +18,10 @@ export function canRemoveVoter(members: readonly ReadonlyMember[], id: bigint): 
   return startedOf(left) >= quorum(left.length);
 }
 
-/** Returns whether a learner may become a voter. It counts as started; whether it is in sync is checked elsewhere. */
+/**
+ * Returns whether promoting a learner leaves enough started voters for a quorum. The learner counts as started. Whether it is in
+ * sync is checked elsewhere.
+ */
 export function canPromote(members: readonly ReadonlyMember[]): boolean {
   const voters = votersOf(members);
   return startedOf(voters) + 1 >= quorum(voters.length + 1);

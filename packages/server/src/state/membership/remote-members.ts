@@ -1,6 +1,6 @@
 /**
- * The list of members as members send it to each other (`/members` on the peer port), and how a member that joins finds
- * itself in it: by its peer addresses, since only the cluster knows the ids.
+ * Encodes and decodes the member list that members send to each other (`/members` on the peer port), and finds a joining member in
+ * that list. The member is found by its peer URLs, because it does not know its ID yet.
  */
 import { formatId, parseId } from "./ids.ts";
 import type { InitialCluster } from "./initial-cluster.ts";
@@ -30,7 +30,7 @@ export function decodeMembers(text: string): Parsed<ReadonlyMember[]> {
   return { ok: true, value: members };
 }
 
-/** The expected cluster, which `findSelf` compares with the real one. */
+/** The cluster that this member's own configuration describes, which `findSelf` compares with the actual member list. */
 export interface OwnView {
   /** The cluster that `--initial-cluster` describes. */
   readonly cluster: InitialCluster;
@@ -40,8 +40,8 @@ export interface OwnView {
 }
 
 /**
- * Finds the member of a running cluster that has this member's peer URLs from `--initial-cluster`. Both lists must have
- * the same members; otherwise one side's view of the cluster is wrong.
+ * Finds this member in the member list of a running cluster, by the peer URLs that `--initial-cluster` gives for it. That flag and
+ * the list must have the same members; otherwise one of them is wrong, and an error is returned.
  */
 export function findSelf(members: readonly ReadonlyMember[], view: OwnView): Parsed<ReadonlyMember> {
   const problem = (text: string) => ({ ok: false, error: `error validating peerURLs: ${text}` }) as const;

@@ -1,22 +1,23 @@
 /**
- * Member and listen addresses under etcd's rules: scheme http, https, unix or unixs; `host:port`, no path.
- * Error messages match etcd's. The written form is kept, because ids are computed from it.
- * Source: behaviour of etcd 3.4.23 and 3.7 flags; Go's `net/url` for the few texts that come from there.
+ * Parses member URLs and listen URLs by etcd's rules: the scheme is http, https, unix or unixs, and an HTTP URL has the form
+ * `host:port` with no path. Error messages match etcd's. The URL's text is kept as written, because IDs are computed from it.
+ *
+ * Source: the behaviour of the flags of etcd 3.4.23 and 3.7, and Go's `net/url` for the few error messages that come from it.
  */
 export type UrlScheme = "http" | "https" | "unix" | "unixs";
 
 /** A member URL, parsed into its components. */
 export interface MemberUrl {
   readonly scheme: UrlScheme;
-  /** The address as written, with a lower-case scheme: what etcd prints, sorts and hashes. */
+  /** The URL as written, but with a lowercase scheme. This is the form that etcd prints, sorts and hashes. */
   readonly text: string;
   /** `host:port` as written, including IPv6 brackets; for a Unix socket, the text between `//` and the path. */
   readonly address: string;
   /** The host without brackets; empty in `http://:2379`. */
   readonly host: string;
-  /** The port as written, because etcd also accepts service names. */
+  /** The port as written. It is a string because etcd also accepts service names. */
   readonly port: string;
-  /** The socket file of unix and unixs. */
+  /** The path of the socket file, for the schemes `unix` and `unixs`. */
   readonly path: string;
   /** The query parameters, in order. */
   readonly query: ReadonlyMap<string, string>;
@@ -28,7 +29,7 @@ export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok
 const refuse = (error: string) => ({ ok: false, error }) as const;
 const shape = /^([a-zA-Z][a-zA-Z0-9+.-]*):(?:\/\/([^/?#]*))?([^?#]*)(?:\?([^#]*))?(?:#.*)?$/;
 
-/** Reads addresses as etcd's flags and member requests do; the result is sorted by text. */
+/** Parses a list of URLs as etcd does for flags and member requests. The result is sorted by the URLs' text. */
 export function parseUrls(texts: readonly string[]): Parsed<MemberUrl[]> {
   if (texts.length === 0) return refuse("no valid URLs given");
   const urls: MemberUrl[] = [];
@@ -86,7 +87,7 @@ export function isSecure(url: MemberUrl): boolean {
 
 const portMax = 65_535;
 
-/** Returns false for an invalid port, which Go's parser accepts and which fails only on connect. */
+/** Returns false if the URL's port is not a number up to 65535. Go's URL parser accepts such a port, and only connecting fails. */
 export function canConnectTo(url: MemberUrl): boolean {
   return isUnix(url) || Number(url.port) <= portMax;
 }

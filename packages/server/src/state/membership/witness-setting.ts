@@ -1,20 +1,24 @@
 /**
- * The witness of a cluster as replicated state, and the log entries that change it (ADR 0030). Both are JSON. An entry is an update of
- * member 0, which Go etcd and earlier releases reject without effect.
+ * The witness setting of a cluster, which is replicated state, and the log entries that change it (ADR 0030). Both are JSON. An
+ * entry is an update of member 0, which Go etcd and earlier releases reject without effect.
  *
- * The setting is stored in bucket `members_removed`, for two reasons. Every restore discards that bucket, so a restored cluster has no
- * witness. And the key is no member ID, so a release that would ignore the witness refuses to open the store.
+ * The setting is stored in bucket `members_removed`, for two reasons. First, every restore discards that bucket, so a restored
+ * cluster has no witness. Second, the setting's key is not a valid member ID, so an earlier release refuses to open the store
+ * instead of ignoring the witness.
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 
-/** Identifies a witness. Each ID has its own record, and is never used again after its removal. */
+/** The ID and URL of a witness. Each ID has its own witness record, and is never used again after the witness is removed. */
 export interface WitnessSetting {
   readonly id: bigint;
   readonly url: string;
 }
 
-/** A witness setting as it is stored. `epoch` is the log index since which the witness counts in quorums, or 0 while it does not. */
+/**
+ * A witness setting as it is stored. `epoch` is the log index from which the witness counts toward the quorum, or 0 while it does
+ * not count.
+ */
 export interface StoredWitness extends WitnessSetting {
   readonly epoch: number;
 }
@@ -27,7 +31,7 @@ export type WitnessChange =
 /** The backend key of the witness setting. It is worded as a message, because earlier releases print it when they refuse the store. */
 export const witnessKey = "witness: needs release 1.1.0 or later";
 
-/** Returns the membership change to propose, without its request ID. */
+/** Returns the ConfChange that proposes a witness change, without its request ID. */
 export function witnessConfChange(change: WitnessChange): Omit<ConfChange, "id"> {
   const witness = change.type === "set" ? { ...change, id: formatId(change.id) } : change;
   return { type: ConfChangeType.updateNode, nodeId: 0n, context: encodeJson({ witness }) };

@@ -25,8 +25,9 @@ const sliceBytesMax = 256 * 1024;
 const revisionMax = { events: 2048, bytes: 1024 * 1024 } as const;
 
 /**
- * Returns whole revisions, oldest first and without a gap: about `limit` events, or fewer if they are large, but at least one
- * revision if the range has any. A very large revision is returned alone and without its events. The caller may keep the arrays.
+ * Returns the events of consecutive whole revisions, oldest first: about `limit` events, or fewer if they are large, but at least
+ * one revision if the range has any. A very large revision is returned alone and without its events. The caller may keep the
+ * arrays.
  */
 export function readHistory({ backend, records }: HistorySource, range: HistoryRange): RevisionEvents[] {
   const end = encodeRevisionKey({ main: range.toRevision + 1, sub: 0, tombstone: false });

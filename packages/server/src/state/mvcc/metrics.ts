@@ -1,7 +1,7 @@
-/** The store's metrics, by etcd's names. */
+/** Declares the store's metrics, with the same names as in etcd. */
 import type { Counter, Gauge, Histogram, Metrics } from "../../ports/index.ts";
 
-/** Series that the store counts and times itself. */
+/** The metrics that the store updates directly. */
 export interface StoreMetrics {
   readonly ranges: Counter;
   readonly puts: Counter;
@@ -20,7 +20,7 @@ export interface StoreMetrics {
   readonly failedRangeSeconds: Histogram;
 }
 
-/** Values that the store already maintains, read at scrape time. */
+/** Functions that the store's metrics call at scrape time, to read values that the store already maintains. */
 export interface StoreFigures {
   readonly keys: () => number;
   readonly currentRevision: () => number;
@@ -37,7 +37,7 @@ const totalMilliseconds = [
 const rangeSeconds = Array.from({ length: 20 }, (_, i) => 0.0001 * 2 ** i);
 const seconds = [0.01, 0.02, 0.04, 0.08, 0.16, 0.32, 0.64, 1.28, 2.56, 5.12, 10.24, 20.48, 40.96, 81.92, 163.84];
 
-/** Declares every metric of the store and returns those it counts itself. */
+/** Declares all metrics of the store, and returns the ones that the store updates directly. */
 export function declareStoreMetrics(metrics: Metrics, figures: StoreFigures): StoreMetrics {
   const read = (name: string, help: string, figure: () => number) => metrics.gaugeOf({ name, help }, figure);
   read("etcd_debugging_mvcc_keys_total", "Total number of keys.", figures.keys);

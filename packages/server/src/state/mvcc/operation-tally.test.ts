@@ -20,7 +20,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 const key = bytes("key");
 const prefix = { key: bytes("k"), rangeEnd: bytes("l") };
 
-/** Returns the counts that a call adds: ranges, puts, deletes, transactions and bytes. */
+/** Runs `call` on a new store, and returns how much it adds to the range, put, delete, transaction and put size metrics. */
 function counted(call: (store: MvccStore) => unknown): number[] {
   const metrics = new RecordedMetrics();
   const backend = new MemoryBackend({ disk: new MemoryDisk() });

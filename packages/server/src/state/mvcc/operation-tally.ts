@@ -4,7 +4,7 @@
  */
 import type { StoreMetrics } from "./metrics.ts";
 
-/** Counts operations, and adds them to the metrics when it ends. */
+/** Counts the operations of one transaction or read, and adds the counts to the metrics when `end` is called. */
 export class OperationTally {
   readonly #metrics: StoreMetrics;
   #ranges = 0;
@@ -16,7 +16,7 @@ export class OperationTally {
     this.#metrics = metrics;
   }
 
-  /** Counts a range, or an equivalent internal read. */
+  /** Counts a range request, or an internal read that the metrics treat as one. */
   range(): void {
     this.#ranges++;
   }
@@ -32,7 +32,7 @@ export class OperationTally {
     this.#deletes++;
   }
 
-  /** Adds everything to the metrics; called once. */
+  /** Adds the tallied counts to the metrics. Call it only once. */
   end(): void {
     const { ranges, puts, deletes, txns, putBytes } = this.#metrics;
     if (this.#ranges > 0) ranges.inc(this.#ranges);

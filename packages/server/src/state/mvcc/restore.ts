@@ -1,9 +1,10 @@
 /**
- * Rebuilds the key index from the records after a restart or a snapshot. Records arrive in revision order, so each is
- * its key's newest so far. A version whose predecessors are compacted supplies its own create revision and version.
+ * Rebuilds the key index from the backend's records, after a restart or a snapshot. Records arrive in revision order, so each one
+ * is the newest of its key so far. The create revision and version are taken from the record, because the key's earlier records
+ * may have been compacted.
  *
- * They are inserted in batches sorted by key, because in revision order each insertion would touch a different part of
- * the tree.
+ * The records are inserted in batches sorted by key, because in revision order each insertion would touch a different part of the
+ * tree.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../lib/wait.ts";
@@ -55,7 +56,7 @@ export class IndexBuilder {
     this.#revision = main;
   };
 
-  /** Returns the index with all records so far. */
+  /** Inserts the pending batch, and returns the index of all records added so far, with their highest revision. */
   flush(): RestoredIndex {
     this.#index.restore(this.#batch);
     return { index: this.#index, revision: this.#revision };

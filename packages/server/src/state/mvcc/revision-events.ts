@@ -1,4 +1,7 @@
-/** Reads the events of one revision back from its records, so that a transaction with millions of changes need not keep them. */
+/**
+ * Reads the events of one revision back from its records, so that a transaction with millions of changes need not keep its events
+ * in memory.
+ */
 import { KeyValue } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
 import type { HistorySource } from "./history.ts";

@@ -98,7 +98,7 @@ class Pair {
     this.#assertSameHistory();
   }
 
-  /** Compares the events that a watcher gets from the compacted revision on. */
+  /** Asserts that the store and the model have the same events, from the compacted revision on. */
   #assertSameHistory(): void {
     const { store, model } = this;
     const from = Math.max(1, model.compacted);
@@ -120,7 +120,8 @@ class Pair {
         type: kv === undefined ? eventTypes.delete : eventTypes.put,
         kv: kv ?? KeyValue.create({ key, modRevision: main }),
       }));
-    // At the compacted revision itself, changes that were superseded within it may be gone.
+    // Compare only events after the compacted revision. At that revision itself, a change may be gone if a later change in the same
+    // revision superseded it.
     const above = <T extends { main: number }>(events: T[]) => events.filter(({ main }) => main > model.compacted);
     assert.deepEqual(above(told), above(expected));
   }
@@ -232,7 +233,10 @@ const rangeCommand = arbitraryRange.map(
     },
 );
 
-/** Opens a range, runs other commands, and reads it to its end, sometimes after measuring or rewinding it. */
+/**
+ * Generates a command that opens a range cursor, runs other commands, and then reads the cursor to its end, sometimes after
+ * measuring or rewinding it.
+ */
 const cursorCommand = fc
   .tuple(
     arbitraryRange,
@@ -304,7 +308,7 @@ const commands = fc.array(
   { maxLength: 80, size: "max" },
 );
 
-test("MvccStore agrees with a list of all changes through writes, transactions, compactions and restarts", async () => {
+test("MvccStore returns the same results as a naive model after any sequence of writes, transactions, compactions and restarts", async () => {
   await fc.assert(
     fc.asyncProperty(commands, async (run) => {
       const pair = new Pair();

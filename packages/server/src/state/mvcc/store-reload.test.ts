@@ -27,7 +27,10 @@ function putAll(store: MvccStore, value: number): void {
   }
 }
 
-/** Returns a follower's store with one version of each key, and a leader's with two. `compacted` compacts the leader's first version. */
+/**
+ * Returns a follower's store with one version of each key, and a leader's store with two. If `compacted` is true, the leader has
+ * compacted the first versions.
+ */
 async function behindLeader({ compacted }: { compacted: boolean }) {
   const follower = openStore();
   putAll(follower.store, 1);

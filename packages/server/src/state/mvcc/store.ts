@@ -1,11 +1,11 @@
 /**
- * The multi-version store: every change of every key by revision, until it is compacted. Revisions are numbered main.sub:
- * one main revision per write transaction, one sub revision per change in it; an empty store is at revision 1.
+ * The multi-version store, which keeps every change of every key by revision until it is compacted. Revisions are numbered
+ * main.sub: one main revision per write transaction, and one sub revision per change in it. An empty store is at revision 1.
  *
- * Parts: the key index (what changed when), the records (the stored versions), write transactions, ranges, history for
- * watchers, compaction and hashes. Everything is synchronous and single-threaded: a write transaction is atomic because
- * nothing can run in between or, if it runs in slices, because reads stay at the revision before it and the backend does not commit.
- * Other long work (large ranges, compaction, hashes) proceeds in slices too.
+ * Its parts are the key index (which key changed when), the records (the stored versions), write transactions, ranges, the history
+ * for watchers, compaction and hashes. Everything is synchronous and single-threaded, so a write transaction is atomic because
+ * nothing else can run during it. A write transaction that runs in slices is atomic because, until it ends, reads stay at the
+ * previous revision and the backend does not commit. Other long work (large ranges, compaction, hashes) proceeds in slices too.
  */
 import { etcdError, KeyValue, type RangeRequest } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
@@ -39,10 +39,13 @@ import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-tx
 /** Limits on concurrent hashes. Each running hash holds one of LMDB's 126 read transactions, and all reads fail if none is free. */
 const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
 
-/** Maximum revision after a bump. Revisions are exact up to 2^53 - 1, so 7 * 10^12 remain: 22 years at 10,000 writes a second. */
+/**
+ * Maximum revision that a revision bump may produce. Revisions are exact up to 2^53 - 1, so this leaves 7 * 10^12 revisions, which
+ * last 22 years at 10,000 writes a second.
+ */
 export const bumpedRevisionMax = 9e15;
 
-/** Dependencies of the store; the backend belongs to the caller. */
+/** The dependencies of the store. The caller keeps ownership of the backend. */
 export interface StoreParts {
   readonly backend: Backend;
   readonly clock: Clock;
@@ -58,11 +61,17 @@ export interface StoreOptions {
   readonly compactionPauseMs?: number;
   /** The number of changes that a compaction processes between two pauses. Default 1000. */
   readonly compactionBatchMax?: number;
-  /** Whether compactions are only recorded, until `runDeferredCompaction` or the next start. For stores that serve no requests. */
+  /**
+   * If true, a compaction is recorded, but does not run until `runDeferredCompaction` is called or the store is next opened. Use
+   * it for stores that serve no requests.
+   */
   readonly defersCompaction?: boolean;
   /** Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048. */
   readonly sliceKeys?: number | undefined;
-  /** The index of the backend's records, if the caller has built it. Default: the records are scanned. */
+  /**
+   * The key index for the backend's records, if the caller has already built it. By default, the store builds it by scanning the
+   * records.
+   */
   readonly restored?: RestoredIndex;
 }
 
@@ -84,7 +93,7 @@ export class MvccStore {
   /** Times the ranges that are read in a single step. */
   readonly #rangeTimer: SampledTimer;
   readonly #pins = new Pins();
-  /** Hashes that compactions have taken. */
+  /** The KV hashes that were computed during recent compactions. */
   readonly #hashes: CompactionHashes;
   #index!: KeyIndex;
   #records!: Records;
@@ -130,7 +139,10 @@ export class MvccStore {
     this.#load();
   }
 
-  /** Builds the index of the content that is about to replace the backend's, in slices, so that `reload` returns at once. */
+  /**
+   * Builds, in slices, the key index for the content that is about to replace the backend's, so that the later `reload` returns at
+   * once.
+   */
   async prepareReload(view: BackendView): Promise<void> {
     this.#prepared = await restoreIndexInSlices(view, this.#parts.clock);
   }
@@ -171,12 +183,18 @@ export class MvccStore {
     return this.#compactor.compactRevision;
   }
 
-  /** Whether a write transaction is between two slices. Key and byte counts then include its changes so far; reads do not. */
+  /**
+   * Whether a sliced write transaction is paused between two slices. During the pause, key and byte counts include its changes so
+   * far, but reads do not.
+   */
   get isWriteSuspended(): boolean {
     return this.#suspension !== undefined;
   }
 
-  /** Runs `read` now or, if a write is suspended, right after it ends. For state that writes change in place, such as a lease's keys. */
+  /**
+   * Runs `read` now or, if a sliced write is suspended, right after that write ends. Use it to read state that writes change in
+   * place, such as a lease's keys.
+   */
   betweenWrites<Result>(read: () => Result): Promise<Result> {
     const suspension = this.#suspension;
     if (suspension === undefined) return Promise.resolve(read());
@@ -191,7 +209,7 @@ export class MvccStore {
     return this.#index.liveCount;
   }
 
-  /** Raft index of the last applied entry, staged with the changes it made. */
+  /** The Raft index of the last applied entry. It is staged in the backend together with that entry's changes. */
   get appliedIndex(): number {
     return this.#meta.appliedIndex;
   }
@@ -244,7 +262,7 @@ export class MvccStore {
     }
   }
 
-  /** Opens a range that is read in slices; the caller reads it to its end or closes it. */
+  /** Opens a cursor that reads a range in slices. The caller must read the cursor to its end or close it. */
   openRange(request: RangeRequest): RangeCursor | Failure {
     const { ranges, rangeSeconds, failedRangeSeconds } = this.#metrics;
     const { clock } = this.#parts;
@@ -289,7 +307,10 @@ export class MvccStore {
     return state?.dead === false ? state : undefined;
   }
 
-  /** Returns the state of a key at the current revision from its record, when the index is ahead. */
+  /**
+   * Reads a key's state at the current revision from its record. This is needed while a suspended write has already put newer
+   * changes in the index.
+   */
   #storedState(key: Uint8Array): KeyState | undefined {
     const found = this.#index.get(key, this.#revision);
     if (found === undefined) return undefined;
@@ -303,17 +324,20 @@ export class MvccStore {
     return this.#index.count(interval);
   }
 
-  /** Whether a compaction has yet to free its space. */
+  /** Whether a compaction is running or queued, and so has not yet freed its space. */
   get isCompacting(): boolean {
     return this.#compactor.isBusy;
   }
 
-  /** Returns the total length of the keys and values that an interval has now, without reading them. */
+  /** Returns the total size in bytes of the current keys and values in an interval, without reading their records. */
   countBytes(interval: KeyInterval): number {
     return liveBytesIn(this.#index, interval);
   }
 
-  /** Visits the sizes of about `keysMax` keys of an interval, deleted ones too. Returns the key to resume from, if any. */
+  /**
+   * Calls `visit` with the sizes of each key in an interval, including deleted keys, and stops after about `keysMax` keys. Returns
+   * the key to resume from, or undefined at the end.
+   */
   scanSizes(slice: { interval: KeyInterval; keysMax: number }, visit: VisitSizes): Uint8Array | undefined {
     return scanSizes(this.#index, slice, visit);
   }
@@ -325,8 +349,8 @@ export class MvccStore {
   }
 
   /**
-   * Tests the records of the keys in an interval one after the other, until one fails. Returns whether all hold, and how many were
-   * tested.
+   * Calls `test` on the record of each key in an interval, until it returns false. Returns whether all records passed, and how
+   * many were tested.
    */
   every(interval: KeyInterval, test: (record: Uint8Array) => boolean): { holds: boolean; count: number } {
     let holds = true;
@@ -347,8 +371,8 @@ export class MvccStore {
   }
 
   /**
-   * Like `write`, but yields when `change` does. Run it to its end: until then no other write may begin, and backend commits wait. If
-   * `change` throws after it has yielded, those commits fail.
+   * Like `write`, but yields whenever `change` yields. The caller must run the generator to its end. Until then, no other write
+   * may begin, and backend commits wait. If `change` throws after it has yielded, the waiting commits fail.
    */
   *writeInSlices(leases: LeaseAttachments, change: (txn: WriteTxn) => Slices<void>): Slices<AppliedEvents | undefined> {
     const txn = this.#begin(leases);
@@ -424,19 +448,20 @@ export class MvccStore {
     void this.#compactor.compact(this.#revision);
   }
 
-  /** Carries out the newest of the compactions that `defersCompaction` has held back. Resolves when that is durable. */
+  /** Runs the newest of the compactions that were deferred because of `defersCompaction`. Resolves when its result is durable. */
   runDeferredCompaction(): Promise<void> {
     return this.#compactor.runScheduled();
   }
 
-  /** Returns the hashes that the last compactions have taken, newest first: see `CompactionHashes`. */
+  /** The KV hashes that were computed during the most recent compactions, newest first (see `CompactionHashes`). */
   get compactionHashes(): readonly HashKv[] {
     return this.#hashes.newestFirst;
   }
 
   /**
-   * Returns etcd's HashKV at a revision, 0 for the current one. For a compaction's revision, returns the hash taken before that
-   * compaction, if it is still kept. Rejects if too many hashes are queued, or if `isWanted` returns false when this one is to start.
+   * Returns etcd's HashKV at a revision, or at the current revision if `revision` is 0. For the revision of a compaction, it
+   * returns the hash that was computed before that compaction, if that hash is still kept. Rejects if too many hashes are queued,
+   * or if `isWanted` returns false when this hash is about to start.
    */
   hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
     return this.#inTurn(() => this.#hashKv(revision), isWanted);
@@ -457,7 +482,10 @@ export class MvccStore {
     return index === this.#index ? outcome : this.#hashKv(revision);
   }
 
-  /** Computes etcd's Hash over the whole backend, not only the keys. Waits and rejects as `hashKv` does. */
+  /**
+   * Computes etcd's Hash over the whole backend, not only the keys. It shares the queue of `hashKv`, and rejects if too many
+   * hashes are queued, or if `isWanted` returns false when this hash is about to start.
+   */
   async hash(isWanted?: () => boolean): Promise<number> {
     const startMs = this.#parts.clock.nowMs();
     const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);
@@ -493,7 +521,7 @@ export class MvccStore {
     this.#index.scanLeased((revision) => visit(this.#records.oneOfMany(revision)));
   }
 
-  /** Stops background work. The backend belongs to the caller. */
+  /** Stops the store's background work. It does not close the backend, which the caller owns. */
   close(): void {
     this.#compactor.stop();
   }

@@ -3,14 +3,14 @@
  * when a watcher catches up.
  */
 
-/** The kinds of events, by mvccpb's numbers. */
+/** The event types, with the same numbers as in the `mvccpb` protobuf package. */
 export const eventTypes = { put: 0, delete: 1 } as const;
 /** One of the values of `eventTypes`. */
 export type EventType = (typeof eventTypes)[keyof typeof eventTypes];
 
 /**
- * One change of one key. Its bytes are immutable, because queued watchers retain `kvRaw`. `key` is a view; copy it to
- * keep it for long.
+ * One change of one key. Its bytes must not be modified, because queued watchers retain `kvRaw`. `key` is a view, so copy it if
+ * you keep it for long.
  */
 export interface StoredEvent {
   readonly type: EventType;
@@ -24,7 +24,7 @@ export interface StoredEvent {
   readonly version: number;
 }
 
-/** An event with its position in its revision. */
+/** An event with its sub revision, which is its position within its revision. */
 export interface PlacedEvent extends StoredEvent {
   readonly sub: number;
 }
@@ -42,7 +42,10 @@ export interface KeySpan {
   readonly last: Uint8Array;
 }
 
-/** The events of a write transaction that has just ended. For a very large one they are read lazily, so iterate them immediately. */
+/**
+ * The events of a write transaction that has just ended. The events of a very large transaction are read lazily, so iterate over
+ * them immediately.
+ */
 export interface AppliedEvents {
   readonly revision: number;
   readonly events: Iterable<StoredEvent>;

@@ -15,7 +15,7 @@ import type { OperationTally } from "./operation-tally.ts";
 import type { Records } from "./records/records.ts";
 import { type AppliedEvents, eventTypes, type StoredEvent } from "./stored-event.ts";
 
-/** Maximum number of events that a transaction keeps in memory. Those of a larger one are read back from its records. */
+/** Maximum number of events that a transaction keeps in memory. The events of a larger transaction are read back from its records. */
 const batchChanges = 4096;
 
 /** The part of the lessor that attaches keys to leases. */
@@ -26,7 +26,10 @@ export interface LeaseAttachments {
   detach(key: Uint8Array): void;
 }
 
-/** Called for each change of a key with its size (key and value) before and after; 0 where it does not exist. */
+/**
+ * Called for each change of a key, with the size of its key and value before and after the change. A size is 0 if the key does not
+ * exist at that point.
+ */
 export type ResizeListener = (key: Uint8Array, bytesBefore: number, bytesAfter: number) => void;
 
 /** The parts of a member that a write transaction changes. */
@@ -74,7 +77,7 @@ export class WriteTxn {
     const bytes = key.length + value.length;
     tally.put(bytes);
 
-    // The index comes first, because the record needs the version and create revision that it returns.
+    // Update the index first, because the record needs the version and create revision that `index.put` returns.
     const revision = this.#next();
     const found = index.put(key, { main: revision.main, sub: revision.sub, leased: lease !== 0n, bytes });
     this.#parts.onResize?.(key, found.bytesBefore, bytes);
@@ -137,7 +140,7 @@ export class WriteTxn {
     if (wasLeased) leases.detach(key);
     onResize?.(key, bytesBefore, 0);
 
-    // Beyond the limit no event is built, and only the span of changed keys grows.
+    // Beyond `batchChanges` changes, build no event, and only extend the span of changed keys.
     if (this.#changeCount >= batchChanges) {
       this.#changeCount++;
       return this.#widenSpan(key);

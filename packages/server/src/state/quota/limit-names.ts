@@ -4,7 +4,7 @@ import { etcdError } from "@etcd-ts/proto";
 /** The name of the limit for clients that no other limit matches. */
 export const defaultLimitName = "default";
 
-/** The name prefixes that restrict a rate limit to matching only a user, a certificate's common name, or an address. */
+/** The prefixes of a rate limit's name that make it match only a user name, only a certificate's common name, or only an address. */
 export const namePrefixes = { user: "user:", commonName: "cn:", address: "addr:" } as const;
 
 /** Returns whether a limit's name is not `default` and has none of the `namePrefixes`, so that it matches any kind of client. */
@@ -37,12 +37,16 @@ export function canonicalLimitName(name: string): string {
   return name;
 }
 
-/** Matches name prefixes that an operator may try but that are unsupported, such as `role:`, and misspellings of `namePrefixes`. */
+/**
+ * Matches unsupported prefixes that an operator may put before a rate limit's name, such as `role:`, and misspellings of
+ * `namePrefixes`.
+ */
 const unknownKind = /^(roles?|groups?|users?|username|cn|cert|ou?|addr|address|ip|host|prefix|namespace|tenant)[:=]/i;
 
 /**
- * Like `canonicalLimitName`, and also throws for a name of an unknown kind, such as `role:app`. Only for new limits: earlier
- * releases stored such names, so they must still be applied, loaded and deleted. Other colons are ordinary, as in `system:node:a`.
+ * Like `canonicalLimitName`, but also throws for a name with an unsupported prefix, such as `role:app`. Use it only for new
+ * limits: earlier releases stored such names, so existing ones must still be applied, loaded and deleted. Other names with colons,
+ * such as `system:node:a`, are allowed.
  */
 export function newLimitName(name: string): string {
   if (isBareName(name) && unknownKind.test(name)) {

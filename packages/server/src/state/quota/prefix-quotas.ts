@@ -1,9 +1,10 @@
 /**
- * The quotas of key prefixes and their current use. A key counts toward every quota whose prefix it has. Its size is the length of
- * the key and its current value; history does not count, because members compact at different times.
+ * Tracks the prefix quotas and their current usage. A key counts toward every quota whose prefix it has. Its size is the length of
+ * the key plus that of its current value. History does not count, because members compact at different times.
  *
- * Invariants: the use equals what the store holds. It is counted from the key index when a quota is set or loaded, and then follows
- * every change. A write is rejected only if its net effect increases a figure that ends up above its limit.
+ * Invariants: the usage matches the store's content. It is counted from the key index when a quota is set or loaded, and is then
+ * updated on every change. A write is rejected only if its net effect increases a byte or key count, and that count ends up above
+ * its limit.
  */
 
 import { type EtcdError, etcdError, type PutRequest, type quotapb, type RequestOp } from "@etcd-ts/proto";
@@ -18,7 +19,7 @@ import { PrefixTable } from "./prefix-table.ts";
 export type CountedStore = MvccStore;
 
 interface Quota extends quotapb.PrefixQuota {
-  /** The quota with the longest prefix that encloses this one. */
+  /** The nearest enclosing quota: the one with the longest other prefix that this quota's prefix begins with. */
   parent: Quota | undefined;
 }
 
@@ -28,7 +29,10 @@ interface Growth {
   bytes: number;
 }
 
-/** Returns whether the writer may read all keys of a prefix. It decides only the text of an error, never whether a write is applied. */
+/**
+ * Returns whether the user who is writing may read all keys with a prefix. The result affects only the text of an error, never
+ * whether a write is applied.
+ */
 type MayRead = (prefix: Uint8Array) => boolean;
 
 /** Holds the quotas in memory; `QuotaStore` persists them. */
@@ -62,7 +66,7 @@ export class PrefixQuotas {
     return at < 0 ? undefined : withoutParent(this.#quotas[at]!);
   }
 
-  /** Creates or replaces a quota, which may be below the current use. */
+  /** Creates or replaces a quota. Its limits may be below the prefix's current usage. */
   set({ prefix: given, maxBytes, maxKeys }: quotapb.PrefixQuota): void {
     const prefix = new Uint8Array(given);
     const range = prefixRange(prefix);
@@ -88,14 +92,17 @@ export class PrefixQuotas {
     this.#changed();
   }
 
-  /** Returns the error for a put that would exceed a quota. */
+  /** Returns an error if a put would exceed a prefix quota, and otherwise undefined. */
   refusalOfPut(put: PutRequest, mayRead: MayRead): EtcdError | undefined {
     return this.#quotas.length === 0 || this.#fitsAsNew(put)
       ? undefined
       : this.refusalOfOperations([{ requestPut: put }], mayRead);
   }
 
-  /** Returns an error if these operations, run in order, would exceed a quota. It shows usage only to a writer who may read the prefix. */
+  /**
+   * Returns an error if these operations, run in order, would exceed a quota. The error shows the prefix's usage only if `mayRead`
+   * says that the user may read the prefix.
+   */
   refusalOfOperations(operations: readonly Partial<RequestOp>[], mayRead: MayRead): EtcdError | undefined {
     const { puts, deleted } = finalWrites(operations);
     const growths = new Map<Quota, Growth>();
@@ -132,7 +139,7 @@ export class PrefixQuotas {
     if (keys > 0) growth.bytes -= this.#store.countBytes(interval);
   }
 
-  /** Fast path: whether a put fits even if its key is new, which needs no lookup in the store. */
+  /** Returns whether a put stays within all quotas even if it creates a new key. This is a fast path that needs no lookup in the store. */
   #fitsAsNew({ key, value }: PutRequest): boolean {
     for (let quota = this.#innermost(key); quota !== undefined; quota = quota.parent) {
       if (isAbove(quota.usedKeys + 1, quota.maxKeys)) return false;
@@ -155,7 +162,7 @@ export class PrefixQuotas {
     this.#store.onResize = this.#quotas.length > 0 ? this.#resized : undefined;
   }
 
-  /** Returns the quota with the longest prefix of a key. */
+  /** Returns the quota with the longest prefix that `key` begins with, or undefined if there is none. */
   #innermost(key: Uint8Array): Quota | undefined {
     if (key === this.#lastKey) return this.#lastFound;
     this.#table ??= this.#link();
@@ -220,7 +227,7 @@ function isAbove(used: number, limit: number): boolean {
   return limit > 0 && used > limit;
 }
 
-/** Describes the limit that a growth would exceed, if any. */
+/** Returns a description of the key or byte limit that a write's `Growth` would exceed, or undefined if it exceeds neither. */
 function excessOf({ usedKeys, maxKeys, usedBytes, maxBytes }: Quota, { keys, bytes }: Growth): string | undefined {
   if (keys > 0 && isAbove(usedKeys + keys, maxKeys))
     return `uses ${usedKeys} of ${maxKeys} keys, and the request adds ${keys}`;

@@ -1,6 +1,6 @@
 /**
- * Finds the longest of a fixed set of prefixes that a key has. It runs for every put, so the prefixes lie in one array of bytes,
- * and the binary search skips the bytes that the key is known to share with both of its bounds.
+ * Finds the longest prefix, among a fixed set, with which a key begins. This runs for every put, so for speed the prefixes are
+ * stored in one byte array, and the binary search skips the bytes that the key is known to share with both bounds of the search.
  */
 import { assert } from "../../lib/assert.ts";
 import { compareBytes, joined } from "../../lib/bytes.ts";
@@ -8,7 +8,7 @@ import { compareBytes, joined } from "../../lib/bytes.ts";
 /** An immutable set of prefixes, which are identified by their positions. */
 export class PrefixTable {
   readonly #bytes: Uint8Array;
-  /** Where each prefix starts in `#bytes`, and then where the last one ends. */
+  /** The offset in `#bytes` at which each prefix starts, followed by the offset at which the last prefix ends. */
   readonly #starts: Int32Array;
   readonly #parents: Int32Array;
 
@@ -24,12 +24,12 @@ export class PrefixTable {
     }
   }
 
-  /** Returns the position of the longest prefix of a key, or -1. */
+  /** Returns the position of the longest prefix in the table with which `key` begins, or -1 if there is none. */
   longestOf(key: Uint8Array): number {
     return this.#longestAmong(key, this.#parents.length);
   }
 
-  /** Returns the position of the next shorter prefix that encloses this one, or -1. */
+  /** Returns the position of the longest other prefix with which the prefix at `position` begins, or -1 if there is none. */
   parentOf(position: number): number {
     return this.#parents[position]!;
   }

@@ -39,7 +39,7 @@ export function readQuotaRules(backend: Backend): QuotaRules {
   };
 }
 
-/** Throws if a change is invalid whatever the state is. */
+/** Throws if a quota or rate limit change is invalid in itself. Checks that depend on the current state are not made here. */
 export function checkQuotaChange({ setQuota, setRateLimit }: quotapb.QuotaChange): void {
   if (setQuota !== undefined) {
     if (setQuota.prefix.length > prefixBytesMax) throw invalid(`the prefix is longer than ${prefixBytesMax} bytes`);
@@ -75,14 +75,14 @@ export class QuotaStore {
   readonly #rateLimits = new Map<string, quotapb.RateLimit>();
   #changeCount = 0;
 
-  /** Loads the rules; the store must be loaded already. */
+  /** Loads the prefix quotas and rate limits from the backend. `store` must already be loaded. */
   constructor({ backend, store }: { readonly backend: Backend; readonly store: CountedStore }) {
     this.#backend = backend;
     this.prefixes = new PrefixQuotas(store);
     this.reload();
   }
 
-  /** The rate limits by name. A limit that changes is a new object. */
+  /** A map from name to rate limit. Changing a limit replaces its object. */
   get rateLimits(): ReadonlyMap<string, quotapb.RateLimit> {
     return this.#rateLimits;
   }
@@ -97,7 +97,10 @@ export class QuotaStore {
     return this.#changeCount;
   }
 
-  /** Reloads all rules, after a snapshot has replaced the backend's content and the store has been reloaded. */
+  /**
+   * Reloads all prefix quotas and rate limits. Call it after a snapshot has replaced the backend's content and the store has been
+   * reloaded.
+   */
   reload(): void {
     const { quotas, rateLimits } = readQuotaRules(this.#backend);
     this.prefixes.clear();
@@ -116,7 +119,7 @@ export class QuotaStore {
     else if (setRateLimit !== undefined) this.#setRateLimit(setRateLimit);
     else if (deleteRateLimit !== undefined) this.#deleteRateLimit(deleteRateLimit.name);
 
-    // Rules beyond the limit would be dropped on load.
+    // Quotas or rate limits beyond `rulesMax` could be lost when the store is next loaded.
     assert(this.prefixes.size <= rulesMax && this.#rateLimits.size <= rulesMax, "the number of rules is bounded");
     this.#changeCount++;
   }

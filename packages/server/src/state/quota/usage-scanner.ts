@@ -15,24 +15,30 @@ import type { MvccStore } from "../mvcc/index.ts";
 /** The prefix to scan, and how to group its keys. */
 export interface UsageQuery {
   readonly prefix: Uint8Array;
-  /** Number of directory levels below the prefix to report; a directory's figures include its subdirectories. */
+  /** Number of directory levels below the prefix to report. A directory's key and byte counts include its subdirectories. */
   readonly depth: number;
   /** The byte that ends a directory name. Default: `/`. */
   readonly separator?: number | undefined;
-  /** Maximum number of rows. Default: 1,000. */
+  /** Maximum number of directories in the result. Default: 1,000. */
   readonly limit?: number | undefined;
   /** Returns whether the caller still wants the result. Once it returns false, the scan rejects with `canceled`. */
   readonly isWanted?: () => boolean;
 }
 
-/** The total, the largest directories (largest first), and the number of the others. */
+/**
+ * The result of a usage scan: the prefix's total, the largest directories in descending order of size, and the number of
+ * directories omitted.
+ */
 export interface UsageReport {
   readonly total: quotapb.PrefixUsage;
   readonly rows: quotapb.PrefixUsage[];
   readonly omitted: number;
 }
 
-/** Maximum time for which a scan runs before it yields. It is checked every `batchKeys` keys, at most `sliceBatchesMax` times. */
+/**
+ * Time after which a scan yields to the event loop. The clock is checked every `batchKeys` keys, and the scan also yields after
+ * `sliceBatchesMax` such batches.
+ */
 const sliceMs = 1;
 const batchKeys = 256;
 const sliceBatchesMax = 64;
@@ -69,7 +75,7 @@ export class UsageScanner {
   }
 }
 
-/** The sums of a directory whose name is the first `length` bytes of the last key. */
+/** The running key and byte totals of a directory, whose name is the first `length` bytes of the last key. */
 interface OpenDirectory extends Omit<quotapb.PrefixUsage, "prefix"> {
   length: number;
 }
@@ -77,20 +83,26 @@ interface OpenDirectory extends Omit<quotapb.PrefixUsage, "prefix"> {
 type Visit = Parameters<MvccStore["scanSizes"]>[1];
 
 /**
- * Sums up keys and sizes by directory. Keys must be added in order, so that only the directories of the current key are open at a
- * time. It allocates only for the rows that may be among the largest.
+ * Counts keys and bytes by directory. Keys must be added in order, so that only the directories of the current key are open at any
+ * time. It allocates a result row only for a directory that may be among the largest.
  */
 class DirectoryTotals {
   readonly #prefix: Uint8Array;
   readonly #separator: number;
   readonly #limit: number;
-  /** The running sums by level: the queried prefix, then the last key's directories up to `#level`. Closing one adds it to its parent. */
+  /**
+   * The running totals of the open directories, indexed by depth: first the queried prefix, then the directories of the last key,
+   * up to `#level`. When a directory is closed, its totals are added to its parent's.
+   */
   readonly #open: OpenDirectory[];
   #level = 0;
   /** A reused buffer whose first bytes are the name of the deepest open directory. */
   #path = new Uint8Array(0);
   #largest: quotapb.PrefixUsage[] = [];
-  /** The size that a directory must exceed to enter `#largest`: that of its smallest row once it was cut to the limit, and -1 before. */
+  /**
+   * The size in bytes that a directory must exceed to enter `#largest`. It is -1 until `#largest` is first trimmed to the limit,
+   * and then the size of the smallest row that was kept.
+   */
   #cutoffBytes = -1;
   #count = 0;
 
@@ -109,7 +121,8 @@ class DirectoryTotals {
     while (shared < most && this.#path[shared] === bytes[start + shared]) shared++;
     while (open[this.#level]!.length > shared) this.#close();
 
-    // A separator right after the queried prefix does not end a directory: in "/a/b", the first one is "/a/".
+    // A separator right after the queried prefix does not end a directory. For example, the first directory of "/a/b" is "/a/", not
+    // "/".
     const from = start + open[this.#level]!.length + (this.#level === 0 ? 1 : 0);
     for (let at = from; at < end && this.#level + 1 < open.length; at++)
       if (bytes[at] === this.#separator) open[++this.#level]!.length = at + 1 - start;

@@ -1,11 +1,17 @@
-/** Cuts the values out of an event's record, so that loading the history does not decode and parse up to gigabytes of them. */
+/**
+ * Removes the values from the JSON record of a v2 event, so that loading the history need not decode and parse them. They can
+ * total gigabytes.
+ */
 import { equalBytes, joined } from "../../lib/bytes.ts";
 
 const quote = 0x22;
 const backslash = 0x5c;
 const valueField = new TextEncoder().encode('"value":');
 
-/** Returns JSON in which every string of a field `value` is empty. Input that is not JSON stays invalid. */
+/**
+ * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Input that is not valid
+ * JSON stays invalid.
+ */
 export function withEmptyValues(json: Uint8Array): Uint8Array {
   const kept: Uint8Array[] = [];
   let keptFrom = 0;

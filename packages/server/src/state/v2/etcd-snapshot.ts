@@ -14,7 +14,7 @@ import { fieldsOf, isIndex, readEvent } from "./read-event.ts";
 import { createStats, type V2Stats } from "./stats.ts";
 import type { StoredNode } from "./tree.ts";
 
-/** The content of a snapshot; nodes come after the directory they are in. */
+/** The content of a decoded v2 snapshot. In `nodes`, every node comes after its parent directory. */
 export interface DecodedSnapshot {
   readonly nodes: StoredNode[];
   readonly index: number;

@@ -1,7 +1,7 @@
 /**
- * The last 1,000 events, for watches that begin in the past. Since every change has one event and one index, an event
- * is found by its index; TTL refreshes take an index but match no watch. Source: etcd's v2 API document, "Waiting for a
- * change".
+ * Keeps the last 1,000 v2 events, for watches that start at a past index. Every change has exactly one event and one index, so an
+ * event can be looked up by its index. A TTL refresh uses an index but matches no watch. Source: etcd's v2 API document, "Waiting
+ * for a change".
  */
 import { assert } from "../../lib/assert.ts";
 import { type V2Event, type V2Failure, v2Actions } from "./event.ts";
@@ -11,10 +11,13 @@ import { withoutLargeValues, withValuesOf } from "./history-values.ts";
 export const historyEventsMax = 1000;
 
 /**
- * The releases whose watch semantics differ. In the history, 0.2 matches the path as a string prefix, recursive or not,
- * and never reports that events were cleared; later releases match whole paths; from 2.0 on, the removal of a parent
- * directory matches; 2.3 matches a recursive watch's own path only in the first event it examines. For waiting
- * watchers, 0.2 delivers hidden keys, and does not notify watchers below an expired directory.
+ * The etcd releases whose v2 watch semantics differ. When a watch searches the history:
+ * - 0.2 matches the path as a string prefix, whether or not the watch is recursive, and never reports that events were cleared.
+ *   Later releases match whole paths.
+ * - From 2.0 on, the removal of a parent directory also matches.
+ * - 2.3 matches a recursive watch's own path only in the first event that it examines.
+ *
+ * For watchers that wait for a new event, 0.2 delivers hidden keys, and does not notify the watchers below an expired directory.
  */
 export type WatchRules = "0.2" | "0.4" | "2.3" | "3.4";
 
@@ -27,11 +30,11 @@ export interface WatchScope {
   readonly rules: WatchRules;
 }
 
-/** The last events, in a ring. Large values stay in memory only until `markStored`. */
+/** A ring buffer of the most recent v2 events. Large values stay in memory only until `markStored` is called. */
 export class EventHistory {
   readonly #events: (V2Event | undefined)[] = [];
   readonly #readStored: (index: number) => V2Event;
-  /** The last event whose values were read back, because many watchers tend to ask for the same one. */
+  /** The last event whose values were read from the backend. It is cached because many watchers tend to ask for the same event. */
   #lastRead: V2Event | undefined;
   #firstIndex = 0;
   #lastIndex = 0;
@@ -51,7 +54,7 @@ export class EventHistory {
     return this.#lastIndex;
   }
 
-  /** Adds the event of the next index. */
+  /** Appends an event, whose index must directly follow that of the newest event. */
   add(event: V2Event): void {
     const index = event.node.modifiedIndex;
     assert(this.#lastIndex === 0 || index === this.#lastIndex + 1, "v2: the history has no gaps");
@@ -61,7 +64,7 @@ export class EventHistory {
     this.#lastIndex = index;
   }
 
-  /** Records that the backend has the event of an index, so that its large values can leave memory. */
+  /** Notes that the event at `index` is stored in the backend, and drops its large values from memory. */
   markStored(index: number): void {
     this.#events[index % historyEventsMax] = withoutLargeValues(this.#resident(index));
   }
@@ -75,20 +78,23 @@ export class EventHistory {
     return this.#lastRead;
   }
 
-  /** Returns the event of an index as it is in memory, where it may lack its values. */
+  /** Returns the in-memory copy of the event at `index`, which may lack its values. */
   #resident(index: number): V2Event {
     const event = this.#events[index % historyEventsMax];
     assert(event !== undefined && event.node.modifiedIndex === index, "v2: the history holds every index it claims");
     return event;
   }
 
-  /** Yields all events kept, oldest first. */
+  /** Yields all events in the history, oldest first. */
   *all(): Generator<V2Event> {
     if (this.#firstIndex === 0) return;
     for (let index = this.#firstIndex; index <= this.#lastIndex; index++) yield this.at(index);
   }
 
-  /** Returns the first event from `index` on that matches the scope, undefined if there is none yet, or a failure if it was cleared. */
+  /**
+   * Returns the first event at or after `index` that matches the scope, or undefined if there is none yet. Returns a failure if
+   * `index` has already been cleared from the history.
+   */
   find(index: number, scope: WatchScope): V2Event | V2Failure | undefined {
     if (index < this.#firstIndex && scope.rules !== "0.2") return cleared(this.#firstIndex, index);
     if (this.#lastIndex === 0) return undefined;

@@ -1,19 +1,19 @@
 /**
- * Events and nodes as JSON, in the order of fields and with the escapes that Go's encoder gives: the responses clients
- * get, and the form in which histories are stored. Written out by hand, because it is on the path of every request.
+ * Formats v2 events and nodes as JSON, with the same field order and escapes as Go's encoder. The JSON is used both for responses
+ * to clients and for the stored history. The encoder is hand-written for speed, because every request uses it.
  */
 import { quoteKnown } from "../../lib/go-json.ts";
 import type { V2Event } from "./event.ts";
 import { formatTime } from "./go-time.ts";
 import type { NodeView } from "./node.ts";
 
-/** Settings for the JSON of a node. */
+/** Options that control how a v2 node is formatted as JSON. */
 export interface NodeForm {
   /** The length of the namespace prefix to strip from every key. */
   readonly keyStart: number;
-  /** The key to write if stripping leaves nothing; if empty, the field is omitted. */
+  /** The key to write if nothing remains after the namespace prefix is stripped. If it is empty, the `key` field is omitted. */
   readonly rootKey: string;
-  /** Whether a file without a value shows an empty one. */
+  /** Whether a file with an empty value is written with `"value":""`. If false, the field is omitted. */
   readonly emptyValues: boolean;
 }
 

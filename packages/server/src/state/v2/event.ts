@@ -1,6 +1,6 @@
 /**
- * The outcomes of operations on the tree: a failure, or an event, which serves as response, history record and watch
- * notification. Both are independent of dialects; `api/v2` and `api/legacy` format them.
+ * The outcomes of operations on the v2 tree: either a failure or an event. An event serves as the response, as the history record
+ * and as the watch notification. Failures and events are independent of dialects; `api/v2` and `api/legacy` format them.
  */
 import type { V2ErrorCode } from "@etcd-ts/proto";
 import type { NodeView } from "./node.ts";
@@ -29,18 +29,18 @@ export interface V2Event {
   readonly keptValue?: boolean;
   /** True if the event's values were dropped from memory and must be read from the backend. Set only inside `EventHistory`. */
   readonly lacksValues?: true;
-  /** The tree's index after the operation: a change's own index, or the latest one for a read. */
+  /** The v2 index after the operation: for a change, the index of that change, and for a read, the latest index. */
   readonly storeIndex: number;
 }
 
-/** Both sides of a comparison that failed. */
+/** The expected and the actual value and index of a v2 comparison that failed. */
 export interface Mismatch {
   /** The value that the request expected; empty if the value was not compared. */
   readonly wantedValue: string;
   readonly value: string;
   /** The modified index that the request expected; 0 if the index was not compared. */
   readonly wantedIndex: number;
-  /** The requested index as it was sent, if it is too large for an exact number. */
+  /** The expected index as the client sent it, if it is too large for a JavaScript number to hold exactly. */
   readonly wantedIndexText?: string;
   readonly index: number;
 }
@@ -50,7 +50,7 @@ export interface V2Failure {
   readonly code: V2ErrorCode;
   /** Usually the path that caused the error, including the namespace. */
   readonly cause: string;
-  /** The index of the tree. */
+  /** The v2 index of the tree at the time of the failure. */
   readonly index: number;
   readonly mismatch?: Mismatch;
 }

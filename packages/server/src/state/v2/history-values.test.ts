@@ -42,7 +42,7 @@ test("watchers receive the last 1,000 events unchanged, and the large values of 
   assert.equal(peek.mock.callCount(), 1000);
 });
 
-test("small values, and events that a watch skips, are not read from the backend", async (t) => {
+test("a watch from a past index does not read the backend for a small value, or for the events that it skips", async (t) => {
   const { backend, store } = await rewritten({ count: 10, chars: 5000 });
   store.apply(Request.create({ method: "PUT", path: "/1/other", val: "small" }));
   await backend.commit();

@@ -1,11 +1,14 @@
 /**
- * Bounds the memory of the event history. An event with large values stays in memory without them once its record is in the
- * backend, and they are read from there when a watch asks for that event.
+ * Limits the memory that the v2 event history uses. Once the record of an event is in the backend, its large values are dropped
+ * from memory. They are read back from the backend when a watch asks for that event.
  */
 import type { V2Event } from "./event.ts";
 import type { NodeView } from "./node.ts";
 
-/** Maximum total length of an event's values that stays in memory. The whole history then holds about 4 million characters at most. */
+/**
+ * Maximum total length in characters of an event's values that are kept in memory. The whole history thus holds at most about 4
+ * million characters of values.
+ */
 const residentCharsMax = 4096;
 
 /** Returns the event itself if its values are small, and otherwise a copy that lacks them. */
@@ -16,7 +19,7 @@ export function withoutLargeValues(event: V2Event): V2Event {
   return withoutValues(event);
 }
 
-/** Returns a copy of an event that lacks its values. */
+/** Returns a copy of the event from which the values of `node` and `prevNode` are removed. */
 export function withoutValues(event: V2Event): V2Event {
   const { node, prevNode } = event;
 

@@ -17,7 +17,7 @@ export const indexMarkerPath: string = `${namespaces.members}/renumber`;
 /** The first release of etcd that does not keep its v2 tree. */
 export const firstReleaseWithoutTree = "3.6.0";
 
-/** Returns the request that sets the marker. */
+/** Returns the v2 request that sets the index marker to `scope`. */
 export function recordIndexMarker(scope: "local" | "shared"): Request {
   return Request.create({ method: "PUT", path: indexMarkerPath, val: scope });
 }

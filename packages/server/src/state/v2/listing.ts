@@ -5,7 +5,10 @@ import { formatNode, type NodeForm } from "./event-json.ts";
 import type { NodeView, TreeNode } from "./node.ts";
 import { compareKeys } from "./paths.ts";
 
-/** Maximum size in characters of a listing that is written in one step. That takes well under a millisecond. */
+/**
+ * Maximum size in characters of a directory listing that is serialized in one step. A listing of that size takes well under a
+ * millisecond.
+ */
 const sliceChars = 64 * 1024;
 /** Estimated number of characters in a node's JSON in addition to its key and value. */
 const nodeChars = 60;
@@ -26,7 +29,7 @@ export function isLargeDirectory(node: TreeNode, recursive: boolean): boolean {
   return false;
 }
 
-/** Returns about how many bytes a view takes as JSON; undefined if it is small enough to write at once. */
+/** Returns the approximate size in bytes of a view's JSON, or undefined if the view is small enough to be written in one piece. */
 export function largeViewBytes(view: NodeView): number | undefined {
   if (view.nodes === undefined) return undefined;
   let chars = 0;
@@ -48,8 +51,9 @@ interface OpenDirectory {
 }
 
 /**
- * Yields the line that `formatEvent` returns for a read, one slice per step; a step may yield nothing. With `sorted`,
- * it sorts each directory as it goes. It uses no recursion, so any depth works.
+ * Yields the JSON of a read's event in pieces, one slice per step. The text is what `formatEvent` returns, plus a newline. A step
+ * may yield undefined. With `sorted`, each directory is sorted as it is reached. There is no recursion, so a tree of any depth
+ * works.
  */
 export function* listingPieces(
   event: V2Event,
@@ -85,7 +89,7 @@ function byKey(left: NodeView, right: NodeView): number {
   return compareKeys(left.key, right.key);
 }
 
-/** Returns the JSON of a directory before and after its children. Only the two indexes follow `nodes`. */
+/** Returns the parts of a directory's JSON that precede and follow its children. Only `modifiedIndex` and `createdIndex` follow `nodes`. */
 function bracketsOf(view: NodeView, form: NodeForm): [opening: string, closing: string] {
   const before = formatNode({ ...view, nodes: undefined, modifiedIndex: 0, createdIndex: 0 }, form).slice(0, -1);
   const after = formatNode({ ...view, nodes: undefined }, form).slice(before.length);

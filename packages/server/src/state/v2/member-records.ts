@@ -1,8 +1,11 @@
 /**
- * Records that the v2 tree holds besides the keys of clients: the members of the cluster and the cluster's version, below `/0`, and for
- * releases before 2.0 the machines and the configuration below the keys themselves. etcd's members write these when a
- * change of membership or an attribute is applied; they are part of snapshots, and each increments the v2 index.
- * The functions return the requests. Those for adding, updating and removing a member are applied with the change, and are not logged.
+ * Builds the v2 requests for the records that the v2 tree holds besides clients' keys. These are the cluster's members and
+ * version, under `/0`, and for releases before 2.0 the machines and the configuration, among the clients' keys. etcd members write
+ * these records when they apply a membership or attribute change. The records are part of snapshots, and each write increments the
+ * v2 index.
+ *
+ * The requests that add, update and remove a member are applied locally together with the membership change, and do not go through
+ * the Raft log.
  */
 
 import { Request } from "@etcd-ts/proto";
@@ -40,7 +43,7 @@ export function recordRemovedMember(id: bigint): Request[] {
   ];
 }
 
-/** Returns the request by which a member publishes its name and client URLs; this one goes through the log. */
+/** Returns the v2 request with which a member publishes its name and client URLs. The request is proposed through the Raft log. */
 export function recordAttributes({
   id,
   name,
@@ -53,12 +56,15 @@ export function recordAttributes({
   return Request.create({ method: "PUT", path: `${memberPath(id)}/attributes`, val: `{${fields.join(",")}}` });
 }
 
-/** Returns the request by which the cluster agrees on a version, `3.4.0`; this one goes through the log. */
+/** Returns the v2 request that sets the cluster version, such as `3.4.0`. The request is proposed through the Raft log. */
 export function recordClusterVersion(version: string): Request {
   return Request.create({ method: "PUT", path: `${namespaces.members}/version`, val: version });
 }
 
-/** Returns the request that registers a machine in the pre-2.0 format, with one URL of each kind. This one is proposed through the log. */
+/**
+ * Returns the v2 request that registers a machine in the pre-2.0 format, with one peer URL and one client URL. The request is
+ * proposed through the Raft log.
+ */
 export function recordMachine({
   dialect,
   name,
@@ -81,9 +87,9 @@ export function recordMachineGone(name: string): Request {
   return Request.create({ method: "DELETE", path: `${machinesPath}/${name}` });
 }
 
-/** Where releases before 2.0 keep their machines. */
+/** The v2 directory in which releases before 2.0 store their machines (members). */
 export const machinesPath: string = `${namespaces.keys}/_etcd/machines`;
-/** Where 0.4 keeps the cluster's configuration. */
+/** The v2 path at which etcd 0.4 stores the cluster's configuration. */
 export const clusterConfigPath: string = `${namespaces.keys}/_etcd/config`;
 
 function memberPath(id: bigint): string {

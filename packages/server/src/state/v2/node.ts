@@ -1,6 +1,6 @@
 /**
- * One node of the v2 tree, and its views at a given time. A node is a directory exactly when it has a map of children.
- * Views are values, which do not change when the node does.
+ * Defines a node of the v2 tree, and its views (immutable copies taken at a given time). A node is a directory exactly when it has
+ * a map of children.
  */
 import { assert } from "../../lib/assert.ts";
 import type { Linked } from "../../lib/chain.ts";
@@ -20,10 +20,13 @@ export interface TreeNode extends HeapItem, Linked<TreeNode> {
   expiration: bigint;
   /** The value of a file, set by `setValue`. */
   value: string;
-  /** Whether path and value are ASCII and need no escaping in JSON. It is cached, because they are written many times. */
+  /**
+   * Whether the path and the value are ASCII and need no escaping in JSON. The result is cached, because a node is serialized many
+   * times.
+   */
   isPlain: boolean;
   readonly children: Map<string, TreeNode> | undefined;
-  /** Whether the node is in the observer's list of changed nodes to stage. */
+  /** Whether the node is in `V2Bucket`'s list of changed nodes, which have yet to be staged. */
   isListed: boolean;
 }
 
@@ -37,7 +40,7 @@ export function setValue(node: TreeNode, value: string): void {
 export interface NodeView {
   /** The full path in the tree, the namespace included. */
   readonly key: string;
-  /** Undefined for directories, and in events that omit the value. */
+  /** The value of a file. It is undefined for a directory, and in events that omit the value. */
   readonly value: string | undefined;
   readonly dir: boolean;
   /** The expiry time in Unix nanoseconds; 0 for no expiry. */
@@ -51,7 +54,7 @@ export interface NodeView {
   readonly isPlain?: boolean;
 }
 
-/** Depth and order of a view, and the moment from which remaining times are counted. */
+/** Options for a view of a node: whether it is recursive and sorted, and the current time, from which remaining TTLs are computed. */
 export interface ViewOptions {
   readonly recursive: boolean;
   readonly sorted: boolean;
@@ -68,7 +71,7 @@ export function secondsLeft(expiration: bigint, nowNs: bigint): number {
   return left > 0n && left % nanosPerSecond !== 0n ? seconds + 1 : seconds;
 }
 
-/** Returns the node without its children, as it appears in non-recursive listings and as a previous state. */
+/** Returns a view of the node without its children, as used in non-recursive listings and as an event's `prevNode`. */
 export function viewAlone(node: TreeNode, nowNs: bigint): NodeView {
   return viewUnder(node, { key: node.path, nowNs });
 }
@@ -88,7 +91,10 @@ export function viewUnder(node: TreeNode, { key, nowNs }: { key: string; nowNs: 
   };
 }
 
-/** Returns the node with its visible children, and their descendants if recursive. It uses no recursion, so any depth works. */
+/**
+ * Returns a view of the node with its non-hidden children and, if `options.recursive` is set, their descendants. The function does
+ * not recurse, so a tree of any depth works.
+ */
 export function viewWithChildren(node: TreeNode, options: ViewOptions): NodeView {
   const alone = viewAlone(node, options.nowNs);
   if (node.children === undefined) return alone;
@@ -110,7 +116,7 @@ export function viewWithChildren(node: TreeNode, options: ViewOptions): NodeView
   return { ...alone, nodes };
 }
 
-/** Takes a node out of its parent. */
+/** Removes a node from its parent directory's children. */
 export function detach(node: TreeNode): void {
   const siblings = node.parent?.children;
   assert(siblings?.get(nameOf(node.path)) === node, () => `v2: ${node.path} is not where it should be`);

@@ -18,7 +18,10 @@ export function cleanPath(path: string): string {
   return `/${kept.join("/")}`;
 }
 
-/** A fast check that returns true for most clean paths. Four substring searches cost a tenth of a regular expression. */
+/**
+ * A fast check that returns true for most normalized paths, and never for others. Its four substring searches take a tenth of the
+ * time of a regular expression.
+ */
 function isPlainlyClean(path: string): boolean {
   return path.startsWith("/") && !path.endsWith("/") && !path.includes("//") && !path.includes("/.");
 }
@@ -34,7 +37,7 @@ export function parentPath(path: string): string {
   return at <= 0 ? "/" : path.slice(0, at);
 }
 
-/** Returns the last name of a path; empty for the root. */
+/** Returns the last component of a path, or an empty string for the root. */
 export function nameOf(path: string): string {
   return path.slice(path.lastIndexOf("/") + 1);
 }

@@ -1,6 +1,7 @@
 /**
- * Encodes text records into slices of shared slabs, because one allocation per record costs more than filling it, and the store looks
- * up every buffer's address. A slab lives as long as any of its records, so large records get their own buffer.
+ * Encodes text records into slices of shared slabs. One allocation per record would cost more than filling it, and the backend
+ * must look up the memory address of each distinct buffer. A slab lives as long as any of its records, so a large record gets its
+ * own buffer.
  */
 
 const slabSizeBytes = 64 * 1024;

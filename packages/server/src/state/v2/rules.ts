@@ -1,9 +1,9 @@
 /**
- * The differences in how releases change the tree. A logged request names its release only where that affects the tree,
- * so that all other requests read the same on every member, including Go members.
+ * Describes how etcd releases differ in the way a v2 request changes the tree. A request in the log names its release only if the
+ * release affects the result, so that all other requests mean the same to every member, including Go etcd members.
  */
 
-/** The ways in which releases before 2.0 change the tree. */
+/** The rules for changing the v2 tree in which releases before 2.0 differ from later releases. */
 export interface TreeRules {
   /** Whether in-order keys are padded with zeros to 20 digits, so that they sort correctly as text. */
   readonly paddedKeys: boolean;

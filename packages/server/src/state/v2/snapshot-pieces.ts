@@ -1,6 +1,6 @@
 /**
- * Writes the key space in etcd's format (see `etcd-snapshot.ts`), in pieces and without recursion, so that any depth
- * and size works. The consumer decides how much work is done at a time.
+ * Serializes the v2 key space in etcd's snapshot format (see `etcd-snapshot.ts`). It yields pieces and does not recurse, so that
+ * it handles a tree of any depth and size. The consumer decides how much work is done at a time.
  */
 import { quote } from "../../lib/go-json.ts";
 import { historyEventsMax } from "./event-history.ts";
@@ -35,9 +35,9 @@ export interface SnapshotSource {
 export const breath: Uint8Array = new Uint8Array(0);
 
 const storeVersion = 2;
-/** The approximate size of a piece in characters, to within one node or event. */
+/** The size in characters at which a piece of the snapshot is yielded. A piece may exceed it by one node or event. */
 const pieceChars = 128 * 1024;
-/** Maximum number of nodes or events between two yields. They take well below a millisecond, unless they are large. */
+/** Maximum number of nodes or events serialized between two yields. That many take well below a millisecond, unless they are large. */
 const partsMax = 100;
 
 /** Converts an in-memory node to a `SnapshotNode`, with its children sorted as in Go. The tree must not change while it is written. */
@@ -50,7 +50,7 @@ function* sortedNodes(children: ReadonlyMap<string, TreeNode>): Generator<Snapsh
   for (const [, child] of [...children].sort(([left], [right]) => compareKeys(left, right))) yield liveNode(child);
 }
 
-/** Yields the snapshot's bytes in order; an empty piece only lets the caller yield to the event loop. */
+/** Yields the snapshot's bytes in order. An empty piece carries no data, and only gives the caller a chance to yield to the event loop. */
 export function* snapshotPieces(source: SnapshotSource): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   let text = "";
@@ -80,7 +80,7 @@ function* snapshotParts({ root, index, history, stats }: SnapshotSource): Genera
 }
 
 interface OpenDirectory {
-  /** The JSON prefix of its children's paths, from the opening quote to the trailing slash. */
+  /** The text with which the JSON path of each child of this directory begins, from the opening quote to the trailing slash. */
   readonly start: string;
   readonly children: Iterator<SnapshotNode>;
   isEmpty: boolean;

@@ -1,6 +1,6 @@
 /**
- * Converts a snapshot in etcd's format to the records of the backend, for filling a new store. The tree is built
- * once, only to produce them.
+ * Converts a v2 snapshot in etcd's format to backend records, with which a new store is filled. The tree is built once, only to
+ * produce these records.
  */
 
 import type { Request } from "@etcd-ts/proto";
@@ -14,7 +14,7 @@ import { createStats } from "./stats.ts";
 import { V2Tree } from "./tree.ts";
 import { V2Bucket } from "./v2-bucket.ts";
 
-/** The records, and access to the tree that they describe. */
+/** The backend records of a v2 tree, and read access to the tree's nodes. */
 export interface SnapshotRecords {
   /** Returns a node with its content, if it exists. */
   peek(path: string): NodeView | undefined;

@@ -27,8 +27,8 @@ import {
 export type { TreeView };
 
 /**
- * Size limit of the history in a snapshot that is taken often or held in memory. Its reader reports older events as cleared, as it
- * does for those beyond the last 1,000.
+ * Maximum size in bytes of the event history in a snapshot that is taken often or held in memory. A member that loads the snapshot
+ * reports the omitted older events as cleared, as it does for events before the last 1,000.
  */
 export const snapshotHistoryBytesMax: number = 32 * 1024 * 1024;
 
@@ -37,18 +37,21 @@ const slice = { limit: 200, bytesMax: 256 * 1024 };
 const initialNodes = 1024;
 const none = -1;
 
-/** Statistics to write together with the tree, and the release that will read it. */
+/** Options for writing a v2 snapshot, such as the statistics to include and the release that will read it. */
 export interface TreeReader {
   readonly stats?: V2Stats;
-  /** The release that will read the snapshot; if absent, any release that supports v2. */
+  /** The etcd release that will read the snapshot. If absent, the snapshot is written for any release that supports the v2 API. */
   readonly release?: string | undefined;
   /** Maximum total size in bytes of the events to write, counted from the newest. If absent, the whole history is written. */
   readonly historyBytesMax?: number;
 }
 
 /**
- * Yields the whole key space of a view in etcd's format, in pieces; empty ones are pauses. Throws `V2CorruptError`. It omits what would stop the
- * reader from starting: a cluster version newer than the reader's, which it treats as a downgrade, and, from 3.6 on, client keys.
+ * Yields a snapshot of the v2 key space in a backend view, in etcd's format and in pieces. An empty piece only lets the caller
+ * pause. Throws `V2CorruptError` for a corrupt record.
+ *
+ * The snapshot omits whatever would stop the reading release from starting: a cluster version newer than that release, which it
+ * would treat as a downgrade, and, from 3.6 on, clients' keys.
  */
 export function* storedSnapshotPieces(view: TreeView, reader: TreeReader = {}): Generator<Uint8Array> {
   const { stats = createStats(), release = newestVersion, historyBytesMax = Number.POSITIVE_INFINITY } = reader;
@@ -82,7 +85,7 @@ export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Ui
   });
 }
 
-/** The last release that supports v2. */
+/** The release for which a snapshot is written by default: the last one that supports v2. */
 const newestVersion = "3.4.0";
 const membersName = nameJsonOf(namespaces.members);
 const versionName = nameJsonOf("/version");
@@ -123,7 +126,7 @@ function nameJsonOf(path: string): string {
   return quote(nameOf(path));
 }
 
-/** The locations of the stored nodes in ID order, and their parent-child relations. */
+/** An index of the v2 nodes in the backend: their IDs in ascending order, and their parent-child relations. */
 class StoredTree {
   readonly #view: TreeView;
   #ids = new Float64Array(initialNodes);

@@ -1,11 +1,12 @@
 /**
- * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is deterministic: an operation
- * depends only on the tree and its arguments, which include the time. It neither notifies nor stores; it returns what changed, and
- * `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in `test/src/conformance`.
+ * The v2 tree: its nodes, an index that every change increments, and the operations that change it. It is deterministic: an
+ * operation depends only on the tree and its arguments, which include the time. The tree neither notifies watchers nor writes to
+ * the backend. It returns what changed, and `V2Store` does the rest. Source: etcd's v2 API document, and the recorded responses in
+ * `test/src/conformance`.
  *
- * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index after it; a node is
- * in `#expiring` exactly when it has an expiration; a new node's ID is one more than the greatest in the tree, so a restarted member
- * assigns the same IDs, and all members store the same records.
+ * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index after it; a
+ * node is in `#expiring` exactly when it has an expiration; a new node's ID is one more than the greatest in the tree, so a
+ * restarted member assigns the same IDs, and all members store the same records.
  */
 import { assert } from "../../lib/assert.ts";
 import { Chain } from "../../lib/chain.ts";
@@ -20,9 +21,9 @@ export interface TreeWrite {
   readonly path: string;
   readonly dir: boolean;
   readonly value: string;
-  /** Value that a file must have; not compared when empty. */
+  /** The value that a file must currently have for the write to succeed. If it is empty, the value is not compared. */
   readonly prevValue: string;
-  /** Modified index that a file must have; not compared when 0. */
+  /** The modified index that a file must currently have for the write to succeed. If it is 0, the index is not compared. */
   readonly prevIndex: number;
   readonly recursive: boolean;
   /** The expiry time to set, in Unix nanoseconds; 0 for no expiry. */
@@ -34,7 +35,7 @@ export interface TreeWrite {
   readonly rules: TreeRules;
 }
 
-/** A change that was made. */
+/** A successful change of the v2 tree: its event, and the nodes that it removed. */
 export interface TreeChange {
   readonly event: V2Event;
   /** Every removed node, children before their directory. Replaced nodes are not included. */
@@ -77,7 +78,10 @@ interface Making {
 
 const nothing: readonly TreeNode[] = [];
 const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
-/** The start of the year 2000 in Unix nanoseconds. An earlier expiration means none, because old logs use it for an unset time. */
+/**
+ * The earliest valid expiration: the start of the year 2000, in Unix nanoseconds. An earlier value means no expiration, because
+ * old logs use such values for an unset time.
+ */
 const expirationMin = 946_684_800_000_000_000n;
 const rootId = 1;
 
@@ -111,7 +115,7 @@ export class V2Tree {
     return this.#root;
   }
 
-  /** The index of the last change. */
+  /** The v2 index of the last change to the tree. */
   get index(): number {
     return this.#index;
   }
@@ -121,7 +125,7 @@ export class V2Tree {
     return this.#expiring.size;
   }
 
-  /** Returns the node at a path, or why there is none. The path must be clean. */
+  /** Returns the node at a path, or a `V2Failure` if there is none. The path must be normalized by `cleanPath`. */
   find(path: string): TreeNode | V2Failure {
     let node = this.#root;
     for (let at = 1; at < path.length; ) {
@@ -135,7 +139,10 @@ export class V2Tree {
     return node;
   }
 
-  /** Returns a node with its content, or undefined. Remaining TTLs are counted from `nowNs`. The path must be clean. */
+  /**
+   * Returns a view of a node with its value or direct children, or undefined if it does not exist. Remaining TTLs are computed
+   * from `nowNs`. The path must be normalized by `cleanPath`.
+   */
   peek(path: string, nowNs: bigint): NodeView | undefined {
     const node = this.find(path);
     return isV2Failure(node) ? undefined : viewWithChildren(node, { recursive: false, sorted: false, nowNs });
@@ -148,7 +155,7 @@ export class V2Tree {
     if (isV2Failure(present) && (present.code !== 100 || write.refresh)) return { failure: present };
     const previous = isV2Failure(present) ? undefined : present;
     const value = write.refresh ? previous!.value : write.value;
-    // The previous node shows the key as requested, with any trailing slash, because etcd never normalized it.
+    // The event's `prevNode` shows the key as it was requested, with any trailing slash, because etcd does not normalize it there.
     return this.#make(write, { action: v2Actions.set, previous, key: write.path, path, value });
   }
 
@@ -158,7 +165,7 @@ export class V2Tree {
     return this.#make(write, { action: v2Actions.create, previous: undefined, key: path, path, value: write.value });
   }
 
-  /** Creates a node below `path` whose name is the new index. */
+  /** Creates an in-order key: a node in the directory `path`, whose name is the v2 index of this change. */
   createInOrder(write: TreeWrite): TreeOutcome {
     const number = String(this.#index + 1);
     const name = write.rules.paddedKeys ? number.padStart(20, "0") : number;
@@ -204,7 +211,7 @@ export class V2Tree {
     return this.#remove(node, { action: v2Actions.compareAndDelete, nowNs: write.nowNs });
   }
 
-  /** Removes the next node that is due at `nowNs`; undefined when none is. */
+  /** Removes the next node that has expired by `nowNs`, and returns the change. Returns undefined if no node has expired. */
   expireNext(nowNs: bigint): TreeChange | undefined {
     const node = this.#expiring.first();
     if (node === undefined || node.expiration > nowNs) return undefined;
@@ -247,7 +254,7 @@ export class V2Tree {
       const parent = previous?.parent ?? this.#makeDirectories(parentPath(path));
       node = this.#attach({ path, value: dir ? "" : value, dir, expiration, createdIndex }, parent, place);
     } else {
-      // A file replaces a file in place: clients see a new node, but its directory need not change.
+      // When a file replaces a file, reuse the node object. Clients see a new node, but the parent directory need not be updated.
       setValue(node, value);
       node.createdIndex = createdIndex;
       node.modifiedIndex = createdIndex;
@@ -272,7 +279,10 @@ export class V2Tree {
     return node;
   }
 
-  /** Attaches a new node. With `place`, it reuses the position of another node, whose stored record is then overwritten. */
+  /**
+   * Creates a node in `parent`. If `place` is given, the node takes over another node's ID and position in `#byId`, so its record
+   * overwrites that node's.
+   */
   #attach(init: NewNode, parent: TreeNode, place?: Pick<TreeNode, "id" | "older">): TreeNode {
     assert(parent.children !== undefined, "v2: the parent of a new node is a directory");
     const node = createNode({ ...init, id: place?.id ?? this.#byId.newest!.id + 1 }, parent);

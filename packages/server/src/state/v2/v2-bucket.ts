@@ -1,7 +1,8 @@
 /**
- * Persists the key space in the backend, with one record per node and one per history event. Both are staged only at
- * the commit: a node that changed a hundred times is written once, events that have left the history are never written,
- * and staging nodes in ID order is much cheaper than in order of change. Until the commit, the changes are durable only in the log.
+ * Persists the v2 key space in the backend, with one record per node and one per history event. Both are normally staged only at
+ * the commit, for three reasons: a node that changed a hundred times is written once, events that have left the history are never
+ * written, and staging nodes in ID order is much cheaper than in order of change. Until the commit, the changes are durable only
+ * in the WAL.
  */
 import { assert } from "../../lib/assert.ts";
 import { type Backend, buckets } from "../../ports/index.ts";
@@ -33,18 +34,24 @@ export interface LoadedV2 {
 }
 
 const pageEntries = 10_000;
-/** Maximum size of an event record that is parsed in full on load. The values in a larger record are skipped. */
+/** Maximum size in bytes of an event record that is parsed in full on load. The values in a larger record are skipped. */
 const parsedBytesMax = 8 * 1024;
-/** Maximum total size of unstaged events. Above it they are staged early, so that they count toward the limit on staged bytes. */
+/**
+ * Maximum total size in characters of unstaged events. Above it, they are staged before the commit, so that they count toward the
+ * limit on the backend's staged bytes.
+ */
 const eventCharsMax = 1024 * 1024;
-/** Maximum total size of unstaged nodes. Below it, staging waits for the commit, so that a node that changes again is written once. */
+/**
+ * Total size in characters of the unstaged nodes above which they are staged early. Below it, staging waits for the commit, so
+ * that a node that changes repeatedly is written only once.
+ */
 const nodeCharsMax = 16 * 1024 * 1024;
 const waitingNodesMax = 12_000;
-/** The number of characters staged in one event loop turn, which takes 2 to 4 ms with small nodes. */
+/** Number of characters of node records that are staged in one event loop turn. With small nodes, that takes 2 to 4 ms. */
 const sliceChars = 256 * 1024;
 /** Estimated size of a node's record without its path and value, in characters. */
 const nodeChars = 64;
-/** Maximum number of slices that a commit waits for while nodes keep changing. */
+/** Maximum number of slices of nodes that are staged before a commit. It limits how long the commit waits while nodes keep changing. */
 const slicesMax = 1_000;
 
 /** The part of the backend that changes are staged in. */
@@ -62,13 +69,16 @@ export class V2Bucket implements TreeObserver {
   /** The number of slices staged for the upcoming commit. */
   #slices = 0;
   #stagedIndex = 0;
-  /** The index passed to `rewrite`, until it is staged. */
+  /** The v2 index that was passed to `rewrite`; undefined once its record has been staged. */
   #restoredIndex: number | undefined;
   /** The index of the newest event whose size was added to `#eventChars`. */
   #seenIndex = 0;
-  /** The approximate size of the unstaged paths and values. A node counts once per change. */
+  /** The approximate number of characters in the paths and values that are not staged yet. A node is counted again for each change. */
   #nodeChars = 0;
-  /** The size of the keys and values of unstaged events: per event, by its position in the history, and in total. */
+  /**
+   * The size in characters of the keys and values of each unstaged event, indexed by the event's slot in the history.
+   * `#eventChars` is their total.
+   */
   readonly #charsOfEvents = new Float64Array(historyEventsMax);
   #eventChars = 0;
 
@@ -94,7 +104,7 @@ export class V2Bucket implements TreeObserver {
       const { node, prevNode } = history.at(index);
       const previousChars = prevNode === undefined ? 0 : prevNode.key.length + (prevNode.value?.length ?? 0);
       const chars = node.key.length + (node.value?.length ?? 0) + previousChars;
-      // The previous event in this slot has left the history, and is no longer pending.
+      // Subtract the size of the previous event in this slot: it has left the history, so it no longer needs to be staged.
       const place = index % historyEventsMax;
       this.#eventChars += chars - this.#charsOfEvents[place]!;
       this.#charsOfEvents[place] = chars;
@@ -106,8 +116,8 @@ export class V2Bucket implements TreeObserver {
   }
 
   /**
-   * Stages a slice of the pending changes before a commit. Returns false if more remains for later turns. Once it
-   * returns true, the commit must take everything staged before the next change.
+   * Stages a slice of the pending changes before a commit. Returns false if more changes remain for later event loop turns. Once
+   * it returns true, the commit must capture everything that is staged before the tree changes again.
    */
   stageForCommit(history: EventHistory): boolean {
     this.#stageNodes(++this.#slices < slicesMax ? sliceChars : Number.POSITIVE_INFINITY);
@@ -125,7 +135,7 @@ export class V2Bucket implements TreeObserver {
     return this.#changed.length + this.#leaving.length + this.#removed.size;
   }
 
-  /** Stages removals and changed nodes until their total size reaches `chars`. */
+  /** Stages node removals and changed nodes in the backend, until their total size reaches `chars` characters. */
   #stageNodes(chars: number): void {
     let left = chars;
     for (const id of this.#removed) {
@@ -136,7 +146,7 @@ export class V2Bucket implements TreeObserver {
     }
     while (left > 0) {
       if (this.#leaving.length === 0) {
-        // Staging in ID order is much cheaper for the store than in order of change.
+        // Sort by ID, because the backend stages records much faster in ID order than in the order in which they changed.
         this.#leaving = this.#changed.sort((left, right) => right.id - left.id);
         this.#changed = [];
       }
@@ -190,7 +200,7 @@ export class V2Bucket implements TreeObserver {
     this.loaded(0);
   }
 
-  /** Schedules every node below `root` for staging, and also the index, because there may be no event that records it. */
+  /** Schedules `root` and every node below it for staging. The v2 index is scheduled too, because there may be no event that records it. */
   rewrite(root: TreeNode, index: number): void {
     this.#restoredIndex = index;
     const waiting = [root];

@@ -12,7 +12,7 @@ export interface CountedV2 {
 
 const writes = ["set", "create", "update", "compareAndSwap", "delete", "compareAndDelete"] as const;
 
-/** Declares every metric of a key space. */
+/** Declares all metrics of the v2 key space. */
 export function declareV2Metrics(metrics: Metrics, store: CountedV2): void {
   const declare = (name: string, action: string, read: () => number) =>
     metrics.counterOf({ name: `etcd_debugging_store_${name}`, help: helps[name]!, labels: { action } }, read);

@@ -23,10 +23,10 @@ export class V2CorruptError extends Error {
   override readonly name = "V2CorruptError";
 }
 
-/** The first bytes of keys, which identify the kind of record. */
+/** The first byte of a record's key for each kind of record: "n" for a node, and "e" for an event. */
 export const recordTags = { node: 0x6e, event: 0x65 } as const;
 const nodeKeyBytes = 9;
-/** The key of the record with a restored snapshot's index. */
+/** The backend key of the record that holds the v2 index of a restored snapshot. */
 export const indexKey = Uint8Array.of(0x69);
 const decoder = new TextDecoder();
 
@@ -95,7 +95,10 @@ export function decodeNode(key: Uint8Array, bytes: Uint8Array, directories: Map<
 /** Matches the format of `nodeRecord`, without validating the strings of name and value. */
 const nodeForm = /^\[\d+,("(?:[^"\\]|\\.)*"),(\d+),(\d+),"(-?\d*)",(true|false),(".*")\]$/s;
 
-/** A node for direct JSON output. Name and value stay quoted JSON strings, which is much cheaper than parsing them. */
+/**
+ * The fields of a node, ready to be written as JSON. The name and the value stay quoted JSON strings, which is much cheaper than
+ * parsing them.
+ */
 export interface NodeTexts {
   readonly nameJson: string;
   readonly createdIndex: number;
@@ -142,7 +145,7 @@ const indexDigitsMax = 16;
 /** Returns a stored event's text, which is in the format of etcd's snapshots, and its index. Other fields are not validated. */
 export function eventText(key: Uint8Array, bytes: Uint8Array): { readonly text: string; readonly index: number } {
   const text = decoder.decode(bytes);
-  // Quotes within keys and values are escaped, so the first field by this name is that of the event's node.
+  // The first match is the field of the event's own node. It cannot be inside a key or value, because quotes there are escaped.
   const at = text.indexOf(indexField) + indexField.length;
   const index = Number.parseInt(text.slice(at, at + indexDigitsMax), 10);
   if (!text.startsWith(eventStart) || !isIndex(index) || !equalBytes(eventKey(index), key))

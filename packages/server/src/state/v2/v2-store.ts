@@ -20,7 +20,7 @@ import { loadV2Bucket, readStoredEvent, V2Bucket } from "./v2-bucket.ts";
 import { eventRecord } from "./v2-records.ts";
 import { HubWatcher, type V2Watcher, V2WatchHub, type WatchOptions } from "./v2-watch-hub.ts";
 
-/** The node to read, and how much of it. */
+/** The path of the v2 node to read, and the options of the read. */
 export interface ReadOptions {
   readonly path: string;
   readonly recursive: boolean;
@@ -87,7 +87,7 @@ export class V2Store {
     this.#hub.endAll();
   }
 
-  /** Index of the last change. */
+  /** The v2 index of the last change to the tree. */
   get index(): number {
     return this.#tree.index;
   }
@@ -98,7 +98,7 @@ export class V2Store {
     return !isV2Failure(node) && (node.children?.size ?? 0) > 0;
   }
 
-  /** Whether any node has a TTL. The leader proposes `SYNC` only then. */
+  /** Whether any node has a TTL. The leader proposes `SYNC` requests only while this is true. */
   get hasTtlKeys(): boolean {
     return this.#tree.expiringCount > 0;
   }
@@ -143,7 +143,10 @@ export class V2Store {
     return !isV2Failure(node) && isLargeDirectory(node, recursive);
   }
 
-  /** Returns a node and its content for internal use. It updates no statistics, and TTLs are as of the last entry. */
+  /**
+   * Returns a view of a node with its value or direct children, for internal use. It updates no statistics, and remaining TTLs are
+   * as of the last applied entry.
+   */
   peek(path: string): NodeView | undefined {
     return this.#tree.peek(path, this.#nowNs);
   }

@@ -11,12 +11,12 @@ import { isHiddenBelow } from "./paths.ts";
 /** Maximum number of unread events of a streaming watcher. */
 export const watcherQueueMax = 100;
 
-/** The path to watch, and how. */
+/** The path and the options of a v2 watch. */
 export interface WatchOptions {
   readonly path: string;
   readonly recursive: boolean;
   readonly stream: boolean;
-  /** The first index of interest; 0 for the next change. */
+  /** The v2 index from which to watch, or 0 to watch from the next change. */
   readonly sinceIndex: number;
   readonly rules: WatchRules;
 }

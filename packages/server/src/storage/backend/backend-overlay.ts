@@ -58,14 +58,17 @@ export class BackendOverlay {
     return this.#frozen;
   }
 
-  /** Drops the frozen layer once it has been committed. */
+  /** Drops the frozen layer, which holds the staged writes of a commit. Call it once that commit has finished. */
   release(): void {
     assert(this.#frozen !== undefined, "no layer of staged writes is being committed");
     this.#frozen = undefined;
     this.#frozenBytes = 0;
   }
 
-  /** Returns a slice of the bucket as it will be once everything staged is on disk; `base` reads the disk. */
+  /**
+   * Returns the entries of a bucket in a key range, with the staged writes merged over the committed entries. `base` reads the
+   * committed entries.
+   */
   slice(bucket: Bucket, range: SliceRange, base: (range: SliceRange) => BackendEntry[]): BackendEntry[] {
     const layers = [this.#active.get(bucket), this.#frozen?.get(bucket)].filter((layer) => layer !== undefined);
     if (layers.length === 0) return base(range);
@@ -110,9 +113,9 @@ function stagedSlice(layer: StagedWrites, range: SliceRange): StagedEntry[] {
 }
 
 /**
- * Merges sources (newest first), each read with the limits of `wanted`, into `found`. Stops at a limit, or at the end
- * of a truncated source, whose next keys are unknown. Returns the key to resume from, or `undefined` if the range is
- * exhausted.
+ * Merges `sources` (newest first) into `found`. Each source must have been read with the limits of `wanted`. Stops at a limit, or
+ * at the end of a source that a limit truncated, because that source's next keys are unknown. Returns the key to resume from, or
+ * `undefined` if the range is exhausted.
  */
 function mergeInto(
   found: BackendEntry[],

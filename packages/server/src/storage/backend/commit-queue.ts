@@ -54,7 +54,10 @@ export class CommitQueue {
   }
 }
 
-/** Calls each pre-commit hook to stage one batch. Returns whether all are done, or the promise of the first hook that must wait. */
+/**
+ * Calls each pre-commit hook, so that it stages one batch of writes. Returns whether all hooks have finished staging. If a hook
+ * returns a promise, returns that promise without calling the remaining hooks.
+ */
 export function stageLast(stagers: readonly (() => boolean | Promise<void>)[]): boolean | Promise<void> {
   let isAll = true;
   for (const stage of stagers) {
@@ -69,6 +72,6 @@ async function settled(promise: Promise<void>): Promise<void> {
   try {
     await promise;
   } catch {
-    // The caller of that commit handles the error.
+    // Ignore the error: the caller that requested the awaited commit handles it.
   }
 }

@@ -52,7 +52,7 @@ export class RamContent {
     return entries;
   }
 
-  /** Returns a view of this content, which must not be modified afterwards. */
+  /** Returns a view of this content. The content must not be modified afterwards. */
   view(): BackendView {
     return {
       get: (bucket, key) => this.get(bucket, key),

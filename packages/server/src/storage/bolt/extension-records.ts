@@ -1,11 +1,14 @@
-/** The records of extensions in bucket "meta", selected by key prefix. Snapshot files carry them there too, where Go etcd ignores them. */
+/**
+ * Reads the records of extensions from bucket "meta", by key prefix. Snapshot files keep these records in the same bucket, where
+ * Go etcd ignores them.
+ */
 import type { BoltFile } from "@etcd-ts/bbolt";
 import { hasPrefix, prefixRange } from "../../lib/prefix.ts";
 import { type BackendEntry, type BackendView, buckets } from "../../ports/index.ts";
 
 const encoder = new TextEncoder();
 
-/** Returns copies of the records under the prefixes. Those of one prefix are in key order. */
+/** Returns copies of the records in bucket "meta" whose keys begin with one of `prefixes`. The records of each prefix are in key order. */
 export function readExtensionRecords(view: Pick<BackendView, "scan">, prefixes: readonly string[]): BackendEntry[] {
   const records: BackendEntry[] = [];
   for (const prefix of prefixes) {
@@ -19,7 +22,7 @@ export function readExtensionRecords(view: Pick<BackendView, "scan">, prefixes: 
   return records;
 }
 
-/** Returns the records of a database file under the prefixes, in key order. */
+/** Returns the records in a bbolt file's bucket "meta" whose keys begin with one of `prefixes`, in key order. */
 export async function extensionRecordsIn(file: BoltFile, prefixes: readonly string[]): Promise<BackendEntry[]> {
   const wanted = prefixes.map((prefix) => encoder.encode(prefix));
   const records: BackendEntry[] = [];

@@ -5,16 +5,16 @@
  */
 import { type Backend, type BackendEntry, buckets } from "../../ports/index.ts";
 
-/** The key of the record. It is not exported to Go's etcd. */
+/** The key of the `ImportedSize` record in bucket "meta". The record is not exported to Go etcd. */
 export const importedSizeKey: Uint8Array = new TextEncoder().encode("importedSize");
 
-/** The size of the same data in both formats. */
+/** The size of the same data as a bbolt database file and as this server's store. */
 export interface ImportedSize {
   readonly databaseBytes: number;
   readonly storeBytes: number;
 }
 
-/** Returns the record to import together with a database's content. */
+/** Returns the backend entry of the `ImportedSize` record, which is imported together with a database's content. */
 export function importedSizePair(databaseBytes: number, storeBytes = 0): BackendEntry {
   const value = new Uint8Array(16);
   const view = new DataView(value.buffer);
@@ -23,7 +23,10 @@ export function importedSizePair(databaseBytes: number, storeBytes = 0): Backend
   return { key: importedSizeKey.slice(), value };
 }
 
-/** Returns the record, if the store was imported. If the record has no store size yet, stages it with `storeBytes`. */
+/**
+ * Returns the `ImportedSize` record, or undefined if the store was not imported. If the record has no store size yet, sets it to
+ * `storeBytes` and stages the updated record.
+ */
 export function settleImportedSize(
   backend: Pick<Backend, "get" | "put">,
   storeBytes: number,

@@ -1,7 +1,7 @@
 /**
- * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster version. The members
- * and the position in the log are left out, because they belong to the cluster that the file came from. Anything else that cannot be
- * kept is an error.
+ * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster version. The
+ * member list and the applied log position are left out, because they belong to the cluster that the file came from. Any other
+ * content that cannot be imported is an error.
  */
 import { BoltCorruptionError, type BoltEntry, type BoltFile } from "@etcd-ts/bbolt";
 import { compareBytes } from "../../lib/bytes.ts";
@@ -22,7 +22,10 @@ const wholeBuckets: readonly Bucket[] = [alarm, auth, authRoles, authUsers, clus
 const knownBuckets: readonly string[] = [...wholeBuckets, members, membersRemoved, meta, "test"];
 const compactions = ["finishedCompactRev", "scheduledCompactRev"] as const;
 
-/** The highest revision that can be imported. It leaves room for a billion more below 2^53, where numbers lose precision. */
+/**
+ * The highest revision that can be imported. It leaves room for a billion more revisions below 2^53, above which numbers lose
+ * precision.
+ */
 const revisionMax = BigInt(Number.MAX_SAFE_INTEGER - 1e9);
 const revisionBytes = 17;
 /** The size of the header of a bbolt page, and of each element in it. */
@@ -34,8 +37,8 @@ export class UnsupportedDatabaseError extends Error {
 }
 
 /**
- * Reads the pairs bucket by bucket, each in key order. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`. Of the
- * records of extensions, it keeps those under `extensionPrefixes`.
+ * Reads the key-value pairs of a bbolt file bucket by bucket, in key order. Extension records are kept only if they are under one
+ * of `extensionPrefixes`. Throws `BoltCorruptionError` or `UnsupportedDatabaseError`.
  */
 export function readDatabase(file: BoltFile, extensionPrefixes: readonly string[]): SlicedPairs {
   return new SlicedPairs(slicesIn(file, extensionPrefixes));
@@ -71,7 +74,10 @@ function copyOf(entry: BackendEntry): BackendEntry {
   return { key: new Uint8Array(entry.key), value: new Uint8Array(entry.value) };
 }
 
-/** Returns users or roles sorted by their backend keys, which may be shortened. Each record holds its full name. */
+/**
+ * Returns user or role records under their backend keys, sorted by key. A key may be a shortened name, but each record holds the
+ * full name.
+ */
 function underStoreKeys(bucket: Bucket, entries: readonly BackendEntry[]): BackendEntry[] {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const names = new Set<string>();

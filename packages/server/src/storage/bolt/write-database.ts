@@ -18,7 +18,7 @@ import {
 } from "../../ports/index.ts";
 import { readExtensionRecords } from "./extension-records.ts";
 
-/** The content of a file, from a single point in time. */
+/** The content to write to a bbolt database file, from a single point in time. */
 export interface DatabaseContent {
   readonly view: Pick<BackendView, "scan" | "get">;
   /** The storage version to record, `3.6.0` or later. Undefined for an older cluster. */
@@ -29,7 +29,7 @@ export interface DatabaseContent {
   readonly dropsLeaseCheckpoints?: boolean;
 }
 
-/** Returns a cluster's storage version. It exists since 3.6, and equals the cluster version. */
+/** Returns the storage version for a cluster version. It equals the cluster version from 3.6 on, and is undefined for earlier versions. */
 export function storageVersionOf(clusterVersion: string | undefined): string | undefined {
   return clusterVersion !== undefined && compareMinor(clusterVersion, "3.6.0") >= 0 ? clusterVersion : undefined;
 }
@@ -68,7 +68,10 @@ export function* writeDatabase(
   return writer.finish();
 }
 
-/** Skips the witness's records: a cluster restored from the file has no witness, and Go etcd would parse their keys as member IDs. */
+/**
+ * Wraps `visit` so that it skips the witness's records. A cluster restored from the file has no witness, and Go etcd would parse
+ * the keys of these records as member IDs.
+ */
 function withoutWitness(visit: VisitEntry): VisitEntry {
   const decoder = new TextDecoder();
   return (name, value) => {
@@ -86,7 +89,10 @@ interface Scan {
   readonly omitsValues?: boolean;
 }
 
-/** Wraps `visit` to replace a record whose value was omitted with zeros of its full size. The layout depends only on sizes. */
+/**
+ * Wraps `visit` so that a record whose value was omitted is replaced by zeros of the record's full size. This is enough to compute
+ * the file layout, which depends only on sizes.
+ */
 function measuring(visit: VisitEntry): VisitEntry {
   let blank = new Uint8Array(0);
   return (name, record, omittedBytes = 0) => {
@@ -106,7 +112,10 @@ function* scan(view: DatabaseContent["view"], { bucket, visit, omitsValues }: Sc
   }
 }
 
-/** Visits users or roles under their full names, by which Go's etcd looks them up. The backend shortens the longest ones. */
+/**
+ * Visits user or role records with their full names as keys, because Go etcd looks them up by name. The backend stores the longest
+ * names under shortened keys.
+ */
 function* scanByName(view: DatabaseContent["view"], { bucket, visit }: Scan): Generator<undefined> {
   const codec = bucket === authRoles ? authpb.Role : authpb.User;
   const entries: BackendEntry[] = [];

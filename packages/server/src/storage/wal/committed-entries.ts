@@ -1,6 +1,7 @@
 /**
- * Reads committed entries from the segments of a WAL that is in use, in constant memory. An entry counts as committed once a later
- * hard state says so. Until then a new leader can overwrite it, or replace the whole log with a snapshot.
+ * Reads committed entries from the segments of a WAL that is in use, in constant memory. An entry counts as committed once the
+ * commit index of a later hard state record covers it. Until then, a new leader can overwrite the entry, or replace the whole log
+ * with a snapshot.
  */
 import { DecodeError, raftpb, walpb } from "@etcd-ts/proto";
 import { type Disk, DiskError, type DiskFile } from "../../ports/index.ts";
@@ -20,8 +21,8 @@ export interface WantedEntries {
 class Finished extends Error {}
 
 /**
- * Passes consecutive entries from `firstIndex` on to `consume`. Stops early, possibly with none, where the WAL no longer has the next
- * entry or cannot be read. Rejects only if `consume` does.
+ * Reads consecutive committed entries from the WAL, starting at `firstIndex`, and passes them to `consume`. Stops early, possibly
+ * before the first entry, if the WAL lacks the next entry or cannot be read. Rejects only if `consume` rejects.
  */
 export async function readCommittedEntries(disk: Disk, dir: string, wanted: WantedEntries): Promise<void> {
   const collector = new CommittedCollector(wanted);
@@ -53,7 +54,7 @@ function pausing(file: DiskFile, pause: () => Promise<void>): ReadableFile {
 
 class CommittedCollector {
   readonly #lastIndex: number;
-  /** The index of the first element of `#entries`. */
+  /** The log index of the first element of `#entries`. */
   #nextIndex: number;
   /** The entries from `#nextIndex` to the end of the log as read so far. */
   readonly #entries: raftpb.Entry[] = [];

@@ -9,11 +9,14 @@ const cuts = 6;
 /** Seed of the first random history of WAL operations. `npm run suite -- properties` overrides it. */
 const start = fc.readConfigureGlobal()?.seed ?? 1;
 
-test(`${seeds * cuts} power cuts lose nothing acknowledged and leave no partial record`, async () => {
+test(`in ${seeds * cuts} simulated power cuts, the WAL loses no acknowledged write and returns no partial record`, async () => {
   for (let seed = start; seed < start + seeds; seed++) await liveHistory({ seed, cuts: cuts });
 });
 
-/** Returns how many sample histories fail when every third operation of one kind reports success without doing anything. */
+/**
+ * Returns how many of 40 random crash scenarios fail when every third disk operation of this kind reports success without doing
+ * anything.
+ */
 async function violations(kind: DiskOperation["kind"]): Promise<number> {
   let count = 0;
   for (let seed = 0; seed < 40; seed++) {

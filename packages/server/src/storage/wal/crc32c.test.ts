@@ -27,7 +27,7 @@ for (const [name, bytes, expected] of vectors) {
   });
 }
 
-test("updateCrc32c() matches the definition for any byte range and any initial checksum", () => {
+test("updateCrc32c() matches a bitwise reference implementation for any byte range and any initial checksum", () => {
   fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 600 }),

@@ -7,13 +7,13 @@ import { listSegments, segmentsFrom } from "./segment-name.ts";
 import { readSyncMark } from "./sync-mark.ts";
 import { Wal } from "./wal.ts";
 
-/** The content of a WAL from its newest committed snapshot on. */
+/** The content of a WAL, starting at its newest committed snapshot. */
 export interface InspectedWal {
   readonly metadata: Uint8Array;
   readonly snapshot: Pick<walpb.Snapshot, "index" | "term">;
   readonly hardState: raftpb.HardState;
   readonly entries: raftpb.Entry[];
-  /** Whether the log ends before records that were fsynced. */
+  /** Whether the WAL has lost its tail: it ends before records that are known to have been fsynced. */
   readonly isEndLost: boolean;
 }
 

@@ -24,10 +24,11 @@ export interface SnapshotPoint {
 export class LogCollector {
   readonly #start: SnapshotPoint;
   /**
-   * The log's term at the starting snapshot's index, from an entry or the snapshot record; undefined until one is read.
+   * The term of the log at the starting snapshot's index, taken from an entry or from the snapshot record; undefined until either
+   * has been read.
    */
   #termAtStart: number | undefined;
-  /** A snapshot after the starting one that was recorded since the last hard state. */
+  /** A snapshot record that is newer than the starting snapshot and follows the last hard state record; undefined if there is none. */
   #later: SnapshotPoint | undefined;
   metadata: Uint8Array | undefined;
   hardState: raftpb.HardState = { term: 0, vote: 0n, commit: 0 };
@@ -125,8 +126,8 @@ export class LogCollector {
   }
 
   /**
-   * Throws if replay crosses a snapshot from the leader, as it would if that snapshot's file is lost. The entries
-   * before it are from a superseded term.
+   * Throws if the replay has passed a snapshot that was received from the leader, as happens if that snapshot's file is lost. The
+   * entries before such a snapshot are from a superseded term, and must not be replayed.
    */
   #checkNotReplaced(at: RecordPlace): void {
     const later = this.#later;

@@ -25,9 +25,9 @@ import { writeAt } from "./write-at.ts";
 
 /** Size in bytes at which a group commit takes no more batches. The batch that exceeds this size is still included. */
 const groupBytes = 4 * 1024 * 1024;
-/** Maximum total size of records that need no fsync and are buffered in memory instead of written. */
+/** Maximum total size in bytes of the records that stay buffered in memory, unwritten, because they need no fsync. */
 const unwrittenBytesMax = 64 * 1024;
-/** Maximum size of a write on the event loop. Larger writes run in the thread pool. */
+/** Maximum size in bytes of a write that runs synchronously on the event loop. Larger writes run in the thread pool. */
 const directWriteBytesMax = 512 * 1024;
 /** Maximum number of queued batches. Exceeding it means that the caller ignores acknowledgements. */
 const queueMax = 65_536;
@@ -37,7 +37,10 @@ const slowSyncMs = 1000;
 /** Entries and hard state that raft makes durable together. */
 export interface WalBatch {
   readonly hardState?: raftpb.HardState | undefined;
-  /** Consecutive entries. The first index may be at most the last index plus one; a lower one overwrites. */
+  /**
+   * Consecutive entries to append. The first entry's index must not exceed the WAL's last index plus one. A lower index overwrites
+   * the entries from that index on.
+   */
   readonly entries: readonly raftpb.Entry[];
   /** Whether to acknowledge only after fsync. False if only the commit index changed. */
   readonly mustSync: boolean;
@@ -69,7 +72,7 @@ export interface LogWriterState {
   readonly segments: Segment[];
   /** End offset of the records in the last segment. */
   readonly offset: number;
-  /** Size at which the last segment is cut; less than `segmentSizeBytes` in a new WAL. */
+  /** Size in bytes at which the WAL switches from the last segment to a new one. In a new WAL, it is less than `segmentSizeBytes`. */
   readonly fullAtBytes: number;
   readonly crc: number;
   readonly hardState: raftpb.HardState;
@@ -105,12 +108,12 @@ export class LogWriter {
   #offset: number;
   /** Whether the tail segment has written but unsynced bytes. */
   #unsynced = false;
-  /** Size at which the tail segment is cut. Raised when a cut has to be postponed. */
+  /** Size in bytes at which the WAL switches to a new segment. It is raised when a switch has to be postponed. */
   #cutAtBytes: number;
   #hardState: raftpb.HardState;
   #lastIndex: number;
   readonly #queue: QueuedBatch[] = [];
-  /** Whether a group commit or a cut is in progress. Its completion drains the queue. */
+  /** Whether a group commit or a switch to a new segment is in progress. When it completes, the queue is drained. */
   #busy = false;
   #cutting = false;
   #failure: WalFailedError | undefined;
@@ -134,7 +137,7 @@ export class LogWriter {
     this.#lastIndex = state.lastIndex;
   }
 
-  /** Whether a write, an fsync or a cut is in progress. */
+  /** Whether a write, an fsync or a switch to a new segment is in progress. */
   get isBusy(): boolean {
     return this.#busy;
   }
@@ -151,8 +154,8 @@ export class LogWriter {
   }
 
   /**
-   * Queues further appends, as if an fsync were in progress, until the returned function is called (exactly once).
-   * Returns undefined if the writer is already busy.
+   * Makes further appends wait in the queue, as if an fsync were in progress, until the returned function is called. That function
+   * must be called exactly once. Returns undefined if the writer is already busy.
    */
   hold(): (() => void) | undefined {
     if (this.#busy) return undefined;
@@ -189,7 +192,8 @@ export class LogWriter {
   async close(): Promise<void> {
     if (this.#busy) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
 
-    // These records were never acknowledged as durable. A failure is logged and must not prevent the rest of the close.
+    // Sync the remaining records, which were never acknowledged as durable. A failure is logged and must not prevent the rest of the
+    // close.
     if (this.#failure === undefined && (this.#encoder.length > 0 || this.#unsynced))
       await this.#synced().catch(() => {});
 
@@ -197,7 +201,10 @@ export class LogWriter {
     await this.#supply.close();
   }
 
-  /** Commits groups until the queue is empty, or until a group or a cut continues in the background. */
+  /**
+   * Writes groups of queued batches until the queue is empty, or until a group's write or a switch to a new segment continues in
+   * the background.
+   */
   #drain(): void {
     this.#busy = true;
     for (let run = 0; this.#queue.length > 0; run++) {
@@ -239,8 +246,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes and syncs a group as required. Returns false if that continues asynchronously; its completion then resumes
-   * draining.
+   * Writes a group of batches and fsyncs it, as far as its batches require. Returns true if the group is complete, or false if the
+   * work continues asynchronously. In that case its completion resumes draining the queue.
    */
   #commit(group: Group, run: number): boolean {
     if (!group.mustSync && !group.mustWrite && group.bytes < unwrittenBytesMax) {
@@ -287,7 +294,7 @@ export class LogWriter {
     this.#end(group, undefined);
   }
 
-  /** Writes, then fsyncs in the thread pool. */
+  /** Writes a group of batches, and then runs its fsync in the thread pool. */
   #commitInBackground(group: Group, done: (error?: Error) => void): void {
     const { clock } = this.#deps;
     const { file } = this.#tail;
@@ -306,7 +313,7 @@ export class LogWriter {
       });
     };
 
-    // Except for large writes, writing to the page cache is faster than a round trip to the thread pool.
+    // Write synchronously unless the write is large, because writing to the page cache is faster than a round trip to the thread pool.
     const bytes = this.#encoder.bytes();
     if (bytes.byteLength > directWriteBytesMax) return file.write([bytes], this.#offset, onWritten);
 
@@ -334,7 +341,7 @@ export class LogWriter {
 
     acknowledge(group);
 
-    // Do not cut while closing: `close` would not wait for the cut, and the new segment would stay open and locked.
+    // Do not start a new segment while closing: `close` would not wait for the switch, and the new segment would stay open and locked.
     if (!this.isClosed) this.#cutIfFull();
   }
 
@@ -398,8 +405,8 @@ export class LogWriter {
   }
 
   /**
-   * Returns the next segment with its initial records durable, or undefined if it cannot be created. The records stay
-   * in the encoder.
+   * Creates the next segment, writes and fsyncs its initial records, and returns it. Returns undefined if the segment cannot be
+   * created. The initial records stay in the encoder.
    */
   async #prepareSegment(): Promise<SpareSegment | undefined> {
     const crc = this.#encoder.crc;
@@ -411,7 +418,8 @@ export class LogWriter {
       this.#deps.metrics.writtenBytes.inc(this.#encoder.length);
       await this.#sync(spare.file);
 
-      // This fsync detects a lack of file descriptors before the rename, while the cut can still be postponed.
+      // Sync the directory now to detect a lack of file descriptors before the rename, while the switch to a new segment can still be
+      // postponed.
       await this.#deps.disk.syncDirectory(this.#state.dir);
       return spare;
     } catch (error) {

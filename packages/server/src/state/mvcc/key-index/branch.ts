@@ -6,7 +6,7 @@ import { compareBytes } from "../../../lib/bytes.ts";
 import type { Leaf } from "./leaf.ts";
 import { headOf, type SharedPrefix } from "./shared-prefix.ts";
 
-/** Maximum number of children of a branch. One more splits it. */
+/** Maximum number of children of a branch. A branch that exceeds it is split. */
 export const branchChildrenMax = 128;
 
 /** A node of the tree at any level. */
@@ -81,7 +81,7 @@ export class Branch {
     this.children.splice(index, 0, child);
     this.bounds.splice(index, 0, bound);
     this.live.splice(index, 0, liveBelow(child));
-    // A bound between two others starts with their common prefix.
+    // A bound that is inserted between two others shares their common prefix, so the other heads stay valid.
     const keepsPrefix = this.#heads.length > 0 && index > 1 && index < this.bounds.length - 1;
     if (keepsPrefix) this.#heads.splice(index, 0, headOf(bound, this.#prefix, bound.length));
     else this.#heads = [];
@@ -94,7 +94,10 @@ export class Branch {
     this.#heads = [];
   }
 
-  /** Splits the branch in two. When appending at the end, the left one stays nearly full. */
+  /**
+   * Splits the branch in two, and returns the right half and its lower bound. If `appending` is true, only the last child moves,
+   * so this branch stays nearly full.
+   */
   split(appending: boolean): { bound: Uint8Array; right: Branch } {
     const at = appending ? this.children.length - 1 : this.children.length >> 1;
     const children = this.children.splice(at);

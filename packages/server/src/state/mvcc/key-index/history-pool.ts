@@ -1,13 +1,14 @@
 /**
- * The older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap: 16 bytes a
- * revision and no object per key. A block holds the revisions of one key in ascending order, as pairs (main, mark), with room for a
- * power of two of them: a queue that grows at its end and is truncated at its start by compaction. It moves to another size when it is
- * full or mostly empty, so each change costs O(1) amortized.
+ * Stores the older revisions of keys that have been written more than once, in slabs of numbers outside the JavaScript heap. This
+ * takes 16 bytes per revision and no object per key. A block holds the revisions of one key in ascending order, as pairs (main,
+ * mark), and its capacity is a power of two. It works as a queue: writes append to its end, and compaction removes pairs from its
+ * start. The pairs move to a block of another size when theirs is full or mostly empty, so each change costs O(1) amortized.
  *
- * A mark is `sub * 2`, plus 1 for a tombstone. A pair's second number holds the mark in its low 31 bits, and the version's size in the
- * next 22 bits. The size is in bytes if it is below 2 MiB, and otherwise in KiB.
+ * A mark is `sub * 2`, plus 1 for a tombstone. A pair's second number holds the mark in its low 31 bits, and the version's size in
+ * the next 22 bits. The size is in bytes if it is below 2 MiB, and otherwise in KiB.
  *
- * A handle names a block: `class + 32 * index`, the class being the power of two. 0 is the empty history.
+ * A handle identifies a block. It is `class + 32 * index`, where the block's capacity is `2 ** class`. Handle 0 is the empty
+ * history.
  */
 import { assert } from "../../../lib/assert.ts";
 
@@ -18,7 +19,7 @@ const indexMax = 2 ** (32 - classBits) - 1;
 const markScale = 2 ** 31;
 const exactBytesMax = 2 ** 21;
 
-/** Packs a mark and the size of its version into one number, to be passed to `append`. */
+/** Packs a change's mark (`sub * 2 + tombstone`) and the size of its key-value into one number, to be passed to `append`. */
 export function withSize(mark: number, bytes: number): number {
   const size = bytes < exactBytesMax ? bytes : exactBytesMax + Math.min(Math.ceil(bytes / 1024), exactBytesMax - 1);
   return mark + size * markScale;
@@ -29,7 +30,10 @@ function sizeIn(sizedMark: number): number {
   return size < exactBytesMax ? size : (size - exactBytesMax) * 1024;
 }
 
-/** Offsets in a block's header, which holds the position of the first used pair, the number of used pairs, and their versions' size. */
+/**
+ * Offsets of the fields in a block's header: the position of the first used pair, the number of used pairs, and the total size of
+ * their versions.
+ */
 const startField = 0;
 const countField = 1;
 const bytesField = 2;
@@ -67,7 +71,7 @@ class SizeClass {
 
   release(index: number): void {
     this.#free.push(index);
-    // A block that fills its chunk gives the memory back at once.
+    // If the block is the only one in its chunk, free the chunk at once.
     if (this.#blocksPerChunk === 1) this.#chunks[index] = undefined;
   }
 
@@ -92,7 +96,7 @@ class SizeClass {
     return this.get(index, countField) | 0;
   }
 
-  /** Returns the offset of the first used pair in the chunk. */
+  /** Returns the offset, within its chunk, of the first used pair of the block at `index`. */
   firstOf(index: number): number {
     return this.headerOf(index) + headerLength + (this.get(index, startField) | 0) * 2;
   }
@@ -107,7 +111,10 @@ class SizeClass {
   }
 }
 
-/** Stores histories by handle. A handle is invalid once `append` or `dropFirst` has returned a different one. */
+/**
+ * Stores the history (the older revisions) of each key under a numeric handle. A handle is invalid once `append` or `dropFirst`
+ * has returned a different one for that history.
+ */
 export class HistoryPool {
   readonly #classes: SizeClass[] = [];
 
@@ -149,7 +156,10 @@ export class HistoryPool {
     return low - 1;
   }
 
-  /** Adds the newest revision, whose mark may come from `withSize`, and returns the handle to use from now on. */
+  /**
+   * Appends a revision to the history with this handle, and returns the history's new handle. `mark` may include a size (see
+   * `withSize`).
+   */
   append(handle: number, main: number, mark: number): number {
     const target = this.#withRoom(handle);
     const blocks = this.#class(target);
@@ -164,7 +174,7 @@ export class HistoryPool {
     return target;
   }
 
-  /** Drops the `dropped` oldest revisions, and returns the handle to use from now on. */
+  /** Drops the `dropped` oldest revisions from a history, and returns the history's new handle. */
   dropFirst(handle: number, dropped: number): number {
     if (dropped === 0) return handle;
     const blocks = this.#class(handle);
@@ -189,7 +199,8 @@ export class HistoryPool {
     const index = handle >>> classBits;
     const count = blocks.countOf(index);
     if (blocks.get(index, startField) + count < blocks.capacity) return handle;
-    // Packing is worthwhile only if it frees half of the block. Otherwise, move to the next size class.
+    // Moving the used pairs to the front is worthwhile only if it frees half of the block. Otherwise, move them to the next size
+    // class.
     if (count > blocks.capacity / 2) return this.#move(handle, count * 2);
     blocks.pack(index);
     return handle;

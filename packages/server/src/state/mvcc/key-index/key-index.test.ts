@@ -107,7 +107,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ compactBack: fc.nat(30), workMax: fc.nat(50) }) },
 );
 
-test("KeyIndex agrees with a list of all changes through puts, tombstones and compactions", () => {
+test("KeyIndex returns the same results as a naive model after any sequence of puts, tombstones and compactions", () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 1500, size: "max" }), key, key, fc.nat(), (steps, start, end, back) => {
       const index = new KeyIndex(smallLeafKeys);

@@ -1,11 +1,15 @@
 /**
- * Every key the store knows, in byte order, with the revisions at which it changed: etcd's treeIndex. A B+-tree that counts
- * live keys per subtree, so that the number of keys of an interval and the n-th key cost O(log n) at the current
- * revision. The newest revision of a key is stored in its leaf, older ones in the history pool.
+ * The equivalent of etcd's treeIndex: every key that the store knows, in byte order, with the revisions at which it changed. It is
+ * a B+ tree that counts live keys per subtree, so counting the keys of an interval and finding the n-th key cost O(log n) at the
+ * current revision. The newest revision of a key is stored in its leaf, and older ones in the `HistoryPool`.
  *
- * Only main and sub revision of older versions are kept: their create revision and version are in the stored record.
- * Invariant: the revisions of a key ascend; a tombstone is followed by a put or by nothing.
- * Scans and compaction proceed leaf by leaf and can be interrupted anywhere: they resume from a key, not from a position in the tree.
+ * For older versions, the index keeps the main and sub revision but not the create revision and version, which are in the stored
+ * record.
+ *
+ * Invariant: the revisions of a key ascend, and a tombstone is followed by a put or by nothing.
+ *
+ * Scans and compaction proceed leaf by leaf. They can be interrupted anywhere, because they resume from a key, not from a position
+ * in the tree.
  */
 import { assert } from "../../../lib/assert.ts";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -37,7 +41,7 @@ export interface PutOutcome {
   readonly replaced: Revision | undefined;
 }
 
-/** The bounds of one slice of a compaction. */
+/** Options for one slice of an index compaction: the revision, the work limit, and a callback for dropped changes. */
 export interface CompactOptions {
   readonly revision: number;
   readonly workMax: number;
@@ -56,7 +60,7 @@ class Path {
     this.indexes[this.length++] = index;
   }
 
-  /** Returns the smallest key after the leaf at the end of the path; `undefined` for the last leaf. */
+  /** Returns the lower bound of the leaf that follows the one at the end of this path, or `undefined` for the last leaf. */
   boundAfter(): Uint8Array | undefined {
     for (let level = this.length - 1; level >= 0; level--) {
       const bounds = this.branches[level]!.bounds;
@@ -78,7 +82,7 @@ class Path {
 
 const nothingShared = new SharedPrefix();
 
-/** The key index. All methods are synchronous, and no result refers to its internal memory. */
+/** The in-memory index from each key to its revisions. All methods are synchronous, and no result refers to the index's internal memory. */
 export class KeyIndex {
   #root: Node = new Leaf();
   readonly #histories = new HistoryPool();
@@ -89,7 +93,7 @@ export class KeyIndex {
   #changeCount = 0;
   readonly #leafKeysMax: number;
 
-  /** Tests use smaller leaves, to get a deep tree from few keys. */
+  /** `keysPerLeaf` is the maximum number of keys in a leaf. Tests lower it to get a deep tree from few keys. */
   constructor(keysPerLeaf = leafKeysMax) {
     this.#leafKeysMax = keysPerLeaf;
   }
@@ -162,7 +166,8 @@ export class KeyIndex {
     let leaf: Leaf | undefined;
     let bound: Uint8Array | undefined;
     batch.drain((key, state) => {
-      // Consecutive keys usually share a leaf, and the path still points to it.
+      // Consecutive keys usually belong to the same leaf, to which `#path` still leads, so descend the tree only when the key is
+      // beyond it.
       if (leaf === undefined || (bound !== undefined && compareBytes(key, bound) >= 0)) {
         leaf = this.#descend(key, new SharedPrefix());
         bound = this.#path.boundAfter();
@@ -184,7 +189,7 @@ export class KeyIndex {
     return Math.max(0, upTo - this.rank(interval.start));
   }
 
-  /** Returns how many live keys are below `key` at the current revision. */
+  /** Returns the number of live keys that sort before `key`, at the current revision. */
   rank(key: Uint8Array): number {
     let node = this.#root;
     let rank = 0;
@@ -241,8 +246,8 @@ export class KeyIndex {
   }
 
   /**
-   * Compacts the leaves from the given key on. For each key it drops every change at or before `revision` except the
-   * newest, and that one too if it is a tombstone from before `revision`. It handles about `workMax` keys and dropped
+   * Compacts the leaves, starting at the key `from`. For each key, it drops every change at or before `revision` except the newest
+   * such change, which is dropped too if it is a tombstone from before `revision`. It stops after about `workMax` keys and dropped
    * changes, and returns the key to resume from, or `undefined` at the end.
    */
   compact(from: Uint8Array, options: CompactOptions): Uint8Array | undefined {
@@ -252,7 +257,7 @@ export class KeyIndex {
       const behind = this.#path.boundAfter();
       const work = leaf.count + 1;
       const dropped = this.#compactLeaf(leaf, options, left);
-      // The budget may have run out in the middle of this leaf, so revisit it.
+      // Advance only if budget is left. Otherwise this leaf may be only partly compacted, and must be revisited.
       if (dropped < left) next = behind;
       left -= work + dropped;
       this.#rebalance(leaf);
@@ -277,7 +282,10 @@ export class KeyIndex {
     return keys;
   }
 
-  /** Returns an interval's first leaf, its range of positions there, and the key to resume from, if any. For use only in this folder. */
+  /**
+   * Returns the first leaf of an interval, the range of positions that the interval covers in that leaf, and the key to resume
+   * from if the interval continues. For use only in this folder.
+   */
   runAt({ start, end }: KeyInterval): { leaf: Leaf; first: number; end: number; next: Uint8Array | undefined } {
     const leaf = this.#descend(start, new SharedPrefix());
     const next = this.#path.boundAfter();
@@ -330,7 +338,7 @@ export class KeyIndex {
   /** The main revision last found by `#markAt`, stored here to avoid allocating an object. */
   #foundMain = 0;
 
-  /** Returns `sub * 2 + tombstone` of the newest change at or before a revision, -1 if there is none. */
+  /** Returns `sub * 2 + tombstone` for a key's newest change at or before `revision`, or -1 if there is none. */
   #markAt(leaf: Leaf, slot: number, revision: number): number {
     const main = leaf.modRevision(slot);
     if (main <= revision) {
@@ -375,7 +383,8 @@ export class KeyIndex {
   /** Inserts a key into the leaf that the last search found. */
   #insert(leaf: Leaf, position: number, { key, state }: { key: Uint8Array; state: KeyState }): void {
     if (leaf.isFull(this.#leafKeysMax)) {
-      // Keys that arrive in order should leave the earlier leaves full.
+      // When the key is appended at the end of the index, move only one key to the new leaf, so that inserts in key order fill the
+      // leaves.
       const appending = position === leaf.count && this.#path.boundAfter() === undefined;
       const right = new Leaf();
       leaf.moveTail(appending ? leaf.count - 1 : leaf.count >> 1, right);
@@ -435,7 +444,7 @@ export class KeyIndex {
     return dropped;
   }
 
-  /** Returns how many of the older changes of a key a compaction drops. */
+  /** Returns how many of a key's older changes (all but its newest) a compaction at `revision` discards. */
   #droppable(leaf: Leaf, slot: number, revision: number): number {
     const handle = leaf.history(slot);
     if (leaf.modRevision(slot) <= revision) return this.#histories.count(handle);

@@ -21,7 +21,10 @@ export interface SizedKey {
   historyBytes: number;
 }
 
-/** Visits the keys of an interval in order, in whole leaves, until about `keysMax` are done. Returns the key to resume from, if any. */
+/**
+ * Visits the keys of an interval in order, one whole leaf at a time, until about `keysMax` keys have been visited. Returns the key
+ * to resume from, or undefined at the end.
+ */
 export function scanSizes(
   index: KeyIndex,
   { interval, keysMax }: { readonly interval: KeyInterval; readonly keysMax: number },
@@ -46,12 +49,18 @@ export function scanSizes(
   return from;
 }
 
-/** Returns the total size of the live keys of an interval. It compares keys only at the two ends, so a million keys take a few milliseconds. */
+/**
+ * Returns the total size in bytes of the live keys and values in an interval. It compares keys only at the interval's two ends, so
+ * a million keys take a few milliseconds.
+ */
 export function liveBytesIn(index: KeyIndex, { start, end }: KeyInterval): number {
   return liveBytesBelow(index.root, start, end);
 }
 
-/** Returns the size of the live keys under a node, from `start` to before `end`. An undefined bound does not limit that side. */
+/**
+ * Returns the total size in bytes of the live keys and values under a node, in the interval [`start`, `end`). An undefined bound
+ * does not limit that side.
+ */
 function liveBytesBelow(node: Node, start: Uint8Array | undefined, end: Uint8Array | undefined): number {
   if (!(node instanceof Branch))
     return liveBytesOf(node, start ? node.lowerBound(start) : 0, end ? node.lowerBound(end) : node.count);
@@ -66,7 +75,7 @@ function liveBytesBelow(node: Node, start: Uint8Array | undefined, end: Uint8Arr
 function liveBytesOf(leaf: Leaf, first: number, end: number): number {
   const { sizes, order, count } = leaf;
   let bytes = 0;
-  // The usual case, a whole leaf without tombstones, reads nothing but its sizes.
+  // In the usual case, a whole leaf without tombstones, only the `sizes` array needs to be read.
   if (end - first === count && leaf.live === count) for (let slot = 0; slot < count; slot++) bytes += sizes[slot]!;
   else for (let at = first; at < end; at++) if (!leaf.isDead(order[at]!)) bytes += sizes[order[at]!]!;
   return bytes;

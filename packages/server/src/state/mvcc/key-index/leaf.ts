@@ -39,7 +39,7 @@ export interface KeyState {
   readonly version: number;
   readonly dead: boolean;
   readonly leased: boolean;
-  /** Length of the key and the uncompressed value; of the key alone for a tombstone. Quotas depend on it. */
+  /** The size in bytes of the key plus the uncompressed value or, for a tombstone, of the key alone. Prefix quotas depend on this size. */
   readonly bytes: number;
 }
 
@@ -172,7 +172,8 @@ export class Leaf {
 
   state(slot: number): KeyState {
     const flags = this.words[slot * 4 + 2]!;
-    // These are already integers, but V8 sees them as floats, and would box these fields in every state and KeyValue from then on.
+    // `Math.trunc` does not change these integers. Without it, V8 would treat them as floats, and would box these fields in every
+    // later `KeyState` and KeyValue.
     return {
       createRevision: Math.trunc(this.numbers[slot * 3]!),
       modRevision: Math.trunc(this.numbers[slot * 3 + 1]!),
@@ -208,7 +209,10 @@ export class Leaf {
     return this.count === keysMax || (this.arenaUsed > leafArenaBytesMax && this.count > 1);
   }
 
-  /** Adds a key at a position of `order`, without history and counted as dead until `setState`. Returns its slot. */
+  /**
+   * Inserts a key at `position` in `order`, and returns its slot. The key has no history, and counts as deleted until `setState`
+   * is called.
+   */
   insert(position: number, key: Uint8Array): number {
     const slot = this.count;
     this.#reserve(key.length, 1);
@@ -228,7 +232,10 @@ export class Leaf {
     return slot;
   }
 
-  /** Sets the head of a new key, and recomputes all heads if it lacks their common prefix. */
+  /**
+   * Sets the head of a newly inserted key. If the key does not begin with the leaf's common prefix, shortens the prefix and
+   * recomputes all heads.
+   */
   #narrow(position: number, key: Uint8Array): void {
     if (this.count === 1 && this.prefix === 0) this.prefix = key.length;
     const other = this.order[position === 0 ? this.count - 1 : 0]!;
@@ -285,7 +292,10 @@ export class Leaf {
     this.live = copy.live;
   }
 
-  /** Returns the common prefix length of the keys between two positions, which is that of the first and the last. */
+  /**
+   * Returns the length of the prefix that all keys from position `from` to `to` share. They are sorted, so it compares only the
+   * first and the last.
+   */
   #commonBytes(from: number, to: number): number {
     const first = this.order[from]!;
     const last = this.order[to]!;
@@ -297,7 +307,7 @@ export class Leaf {
     return alike;
   }
 
-  /** Appends the positions `from` to `end` (exclusive) of a leaf whose keys sort after this one's. */
+  /** Appends the keys at positions `from` to `end` (exclusive) of `source`. They must all sort after this leaf's keys. */
   #append(source: Leaf, from: number, end: number): void {
     if (from === end) return;
     let bytes = 0;

@@ -17,7 +17,10 @@ import { headOf } from "./shared-prefix.ts";
 const changesMax = 2 ** 17;
 const positions = 2 ** 21;
 const keyOffset = 36;
-/** Maximum size of a group that is sorted by insertion sort on whole keys. Larger groups are sorted by their heads first. */
+/**
+ * Maximum number of changes in a group that is sorted by insertion sort on whole keys. A larger group is first sorted by heads,
+ * which are `headBytes` bytes of each key.
+ */
 const fewChanges = 12;
 const headBytes = 4;
 
@@ -102,7 +105,7 @@ export class RestoreBatch {
       longest = Math.max(longest, this.#endOf(at) - start);
       marks[i] = headOf(this.#arena, start + alike, this.#endOf(at)) * positions + at;
     }
-    // Keys that have no more bytes differ only in their number of trailing zeros.
+    // If no key in the group has more bytes to compare, the keys differ only in their number of trailing zeros, so sort by length.
     const isLast = longest <= alike;
     if (isLast) {
       for (let i = group.from; i < group.to; i++) {
@@ -120,7 +123,7 @@ export class RestoreBatch {
     }
   }
 
-  /** Returns the length of the common prefix of a group's keys; at least `alike`. */
+  /** Returns the length of the common prefix of a group's keys. The result is at least the group's `alike`. */
   #commonBytes({ from, to, alike }: Group): number {
     const arena = this.#arena;
     const first = positionOf(this.#marks[from]!);
@@ -167,7 +170,7 @@ export class RestoreBatch {
     return startOf(at) + this.#words[at * 2 + 8]!;
   }
 
-  /** Makes room for one more mark, and for the arena up to the next position. */
+  /** Grows `#marks` to hold one more change, and grows the arena to reach `#nextPosition`, if they are too small. */
   #reserve(): void {
     if (this.#count === this.#marks.length) {
       const marks = new Float64Array(this.#count * 2);
@@ -183,12 +186,15 @@ export class RestoreBatch {
   }
 }
 
-/** Returns where the key of the change at a position begins in the arena. */
+/** Returns the byte offset in the arena at which the key of the change at position `at` begins. */
 function startOf(at: number): number {
   return at * 8 + keyOffset;
 }
 
-/** Returns the position in a mark. Avoids the remainder operator, which would cost more than the comparison that needs it. */
+/**
+ * Returns the arena position that is packed into a mark. It avoids the `%` operator, which would cost more than the key comparison
+ * that needs the position.
+ */
 function positionOf(mark: number): number {
   return mark - Math.floor(mark / positions) * positions;
 }

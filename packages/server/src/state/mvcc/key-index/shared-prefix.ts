@@ -1,12 +1,12 @@
 /**
- * Speeds up searches by skipping shared key prefixes, which are most of the bytes in keys like `/registry/pods/…`.
- * During the descent, a `SharedPrefix` tracks how much of the searched key has already matched. Within a node, whose
- * keys share even more, heads distinguish the bytes that follow.
+ * Speeds up key searches by skipping shared prefixes, which are most of the bytes in keys like `/registry/pods/…`. During the
+ * descent through the tree, a `SharedPrefix` tracks how much of the searched key has already matched. The keys within one node
+ * share an even longer prefix, so a node compares only the four bytes after that prefix (the key's head) where it can.
  */
 
 /**
- * The state of one search. A key between two bounds starts with the prefix that both share with the searched key, so
- * comparisons can skip those bytes. Initially both bounds are unknown and share nothing.
+ * Tracks, during one key search, how many leading bytes the searched key shares with the lower and the upper bound. Every key
+ * between the bounds starts with the shorter of these prefixes, so comparisons can skip those bytes. Both lengths start at 0.
  */
 export class SharedPrefix {
   /** The number of leading bytes that the search key is known to share with the lower bound of the remaining interval. */

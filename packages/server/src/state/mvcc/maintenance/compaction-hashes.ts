@@ -8,7 +8,7 @@ import type { HashKv } from "./hash-kv.ts";
 /** Maximum number of hashes to keep. */
 const hashesMax = 10;
 
-/** The hashes of the last compactions. */
+/** Stores the KV hashes that were computed during the most recent compactions. */
 export class CompactionHashes {
   readonly #log: Logger;
   /** The retained hashes, newest first. The array is never modified in place. */
@@ -18,7 +18,7 @@ export class CompactionHashes {
     this.#log = log;
   }
 
-  /** Returns the hashes that are kept, newest first. The list never changes. */
+  /** The retained hashes, newest first. The returned array is never modified. */
   get newestFirst(): readonly HashKv[] {
     return this.#kept;
   }
@@ -28,7 +28,10 @@ export class CompactionHashes {
     return this.#kept.find(({ hashRevision }) => hashRevision === revision);
   }
 
-  /** Adds a hash, and drops the oldest one beyond `hashesMax`. Its revision must be newer than those of all earlier hashes. */
+  /**
+   * Adds a hash, and drops the oldest one if there are more than `hashesMax`. The new hash must be for a later revision than all
+   * earlier hashes.
+   */
   keep(taken: HashKv): void {
     const { hash, hashRevision: revision, compactRevision } = taken;
     this.#log.info("storing new hash", { hash, revision, "compact-revision": compactRevision });

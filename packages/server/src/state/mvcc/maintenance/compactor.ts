@@ -19,7 +19,7 @@ import { DroppedRevisions } from "./dropped-revisions.ts";
 import { type HashKv, hashInSlices } from "./hash-kv.ts";
 import type { Pins } from "./pins.ts";
 
-/** Dependencies of the compactor: the store's parts that it changes, and those that it waits for. */
+/** The compactor's dependencies: the parts of the store that it changes, and the pins that it waits for. */
 export interface CompactorParts {
   readonly backend: Backend;
   readonly clock: Clock;
@@ -38,27 +38,33 @@ export interface CompactionThrottle {
   readonly pauseMs: number;
   /** Number of records that one batch deletes. */
   readonly batchMax: number;
-  /** Whether compactions are only scheduled, and wait for `runScheduled`. */
+  /** If true, a compaction is recorded as scheduled, but does not start until `runScheduled` is called. */
   readonly isDeferred?: boolean | undefined;
 }
 
-/** Maximum number of keys scanned plus changes dropped before compaction yields. That takes well below two milliseconds. */
+/** Maximum number of keys scanned plus changes dropped before compaction yields. That much work takes well below two milliseconds. */
 const sliceWork = 500;
-/** Maximum delay before the first batch, and while waiting for readers or the disk. It caps `pauseMs`, which may be hours. */
+/**
+ * Maximum delay before a compaction's first batch, and between checks while it waits for readers or the disk. In these cases it
+ * caps `pauseMs`, which may be hours.
+ */
 const waitMsMax = 10;
 /** Maximum size of the backend's uncommitted writes, in bytes. Above it, compaction waits before it deletes more records. */
 const stagedBytesMax = 64 * 1024 * 1024;
 /** Number of deletions after which compaction waits for a commit. A commit blocks the event loop for a few microseconds per deletion. */
 const commitRecords = 4096;
-/** Maximum number of queued compactions at which a hash is still computed. A hash reads the whole store, so it would grow a backlog. */
+/**
+ * Maximum number of queued compactions for which the compaction hash is still computed. Hashing reads the whole store, so it would
+ * make a longer backlog grow further.
+ */
 const hashedBacklogMax = 3;
 
 interface Job {
   readonly revision: number;
-  /** The revision of the previous compaction; undefined if a restart has interrupted this one. */
+  /** The revision of the previous compaction; undefined if this compaction is being resumed after a restart. */
   readonly previous: number | undefined;
   readonly startedMs: number;
-  /** The key from which the index is still to be compacted; undefined once only the records are left to delete. */
+  /** The key at which compaction of the key index resumes; undefined once the index is done and only the records are left to delete. */
   from: Uint8Array | undefined;
   readonly dropped: DroppedRevisions;
   /** The hash of all records up to `revision` before the compaction; undefined until it is computed. */
@@ -123,7 +129,10 @@ export class Compactor {
     return this.#throttle.isDeferred === true ? Promise.resolve() : this.#enqueue(revision, previous);
   }
 
-  /** Stops at once, and rejects every unfinished compaction. The next start of the store resumes it. */
+  /**
+   * Stops at once, and rejects the promise of every unfinished compaction. The scheduled compaction resumes when the store is next
+   * opened.
+   */
   stop(): void {
     if (this.#isStopped) return;
     this.#isStopped = true;
@@ -146,7 +155,7 @@ export class Compactor {
         reject,
       });
     });
-    // A failed commit is reported to all users of the backend, so this one need not be awaited.
+    // The promise need not be awaited, because the backend reports a failed commit to all its users.
     done.catch(() => {});
     if (this.#jobs.length === 1) this.#begin(this.#jobs[0]!);
     return done;
@@ -170,7 +179,7 @@ export class Compactor {
     this.#beginBatch();
   }
 
-  /** Yields to requests, then does as much work as the throttle allows between two pauses. */
+  /** Starts a new batch of compaction work after a pause of `pauseMs`, which leaves time for requests. */
   #beginBatch(pauseMs = Math.min(this.#throttle.pauseMs, waitMsMax)): void {
     this.#batchLeft = this.#throttle.batchMax;
     this.#timer = this.#parts.clock.setTimer(pauseMs, () => this.#slice());

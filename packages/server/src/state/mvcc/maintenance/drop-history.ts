@@ -1,11 +1,14 @@
 /**
  * Deletes the old revisions and tombstones of an offline store, so that a restore needs memory only for its live keys. Unlike a
- * compaction it leaves the compacted revision alone, which decides whether a replayed transaction may read an old revision.
+ * compaction, it does not change the compacted revision, because that decides whether a replayed transaction may read an old
+ * revision.
  *
- * It works in two steps. Dropping revisions from the index is fast, and leaves eight bytes for each instead of about ninety. Deleting their
- * records is slow, so that waits until there are more of them than live keys. The member deletes the rest when it starts.
+ * It works in two steps. The first drops revisions from the index, which is fast, and reduces the memory per revision from about
+ * ninety bytes to eight. The second deletes their records. That is slow, so it waits until there are more dropped revisions than
+ * live keys. The member deletes the remaining records when it starts.
  *
- * Reads of old revisions are wrong afterwards. The caller must bump the revision and mark it compacted before the store serves any.
+ * Afterwards, reads of old revisions return wrong results. The caller must bump the revision and mark it compacted before the
+ * store serves any read.
  */
 import { successor } from "../../../lib/bytes.ts";
 import { type Backend, buckets } from "../../../ports/index.ts";
@@ -13,11 +16,11 @@ import type { KeyIndex } from "../key-index/key-index.ts";
 import { IndexBuilder, type RestoredIndex } from "../restore.ts";
 import { DroppedRevisions } from "./dropped-revisions.ts";
 
-/** Deletions per commit, which bounds the memory for staged writes. */
+/** Maximum number of records deleted per backend commit. It limits the memory used for staged writes. */
 const commitRecords = 8192;
 /**
- * History is dropped only when there is more than one old revision per this number of live keys. Dropping visits every key, so this
- * ratio keeps the cost per dropped revision constant.
+ * The number of live keys per old revision at which history is dropped: there must be more than one old revision for every this
+ * many live keys. Dropping visits every key, so this ratio keeps the cost per dropped revision constant.
  */
 const keysPerDroppedRevision = 16;
 
@@ -33,7 +36,10 @@ export class HistoryDropper {
     this.#historyMax = historyMax;
   }
 
-  /** Drops the history from the index if it is long, and returns whether `deleteRecords` is due. */
+  /**
+   * Drops all old revisions from the index if there are too many. Returns whether enough have been dropped that the caller should
+   * call `deleteRecords`.
+   */
   trimIndex(): boolean {
     const { changeCount, liveCount } = this.#index;
     if (changeCount - liveCount > Math.max(liveCount / keysPerDroppedRevision, this.#historyMax)) {
@@ -47,8 +53,8 @@ export class HistoryDropper {
   }
 
   /**
-   * Deletes the records of all dropped revisions. Must precede every compaction: that could otherwise delete a tombstone while an older
-   * version is still stored, and the key would be back after a restart.
+   * Deletes the records of all dropped revisions. Call it before every compaction. Otherwise the compaction could delete a
+   * tombstone while an older version of the key is still stored, and the key would reappear after a restart.
    */
   async deleteRecords(backend: Backend): Promise<void> {
     const dropped = this.#dropped;
@@ -60,8 +66,9 @@ export class HistoryDropper {
 }
 
 /**
- * Builds the index of a store while that store is being written, which saves reading it again. Records cannot be deleted meanwhile, so
- * once a deletion is due, `add` stops indexing, and `finish` indexes the remaining records.
+ * Builds the key index of a store while that store is being written, which avoids reading the store again. Records cannot be
+ * deleted during the write. So once old revisions need to be deleted, `add` stops indexing, and `finish` indexes the remaining
+ * records.
  */
 export class BoundedIndexBuilder {
   /** The dropper that holds the revisions dropped during the build. The owner of the index must keep using this instance. */
@@ -71,7 +78,7 @@ export class BoundedIndexBuilder {
   #count = 0;
   #firstSkipped: Uint8Array | undefined;
 
-  /** `historyMax` is as in `HistoryDropper`. */
+  /** `historyMax` is the number of old revisions that may accumulate before they are dropped. */
   constructor(historyMax: number) {
     this.#historyMax = historyMax;
     this.dropper = new HistoryDropper(this.#builder.flush().index, historyMax);
@@ -84,7 +91,10 @@ export class BoundedIndexBuilder {
     if (++this.#count % this.#historyMax === 0 && this.#trimIndex()) this.#firstSkipped = successor(revisionKey);
   }
 
-  /** Returns the index of `backend`, which must hold the added records by now, and drops its history as needed. */
+  /**
+   * Indexes the records that `add` skipped, dropping old revisions as needed, and returns the complete index. `backend` must
+   * already hold all added records.
+   */
   async finish(backend: Backend): Promise<RestoredIndex> {
     for (let start = this.#firstSkipped; start !== undefined; ) {
       if (this.#trimIndex()) await this.dropper.deleteRecords(backend);

@@ -1,6 +1,7 @@
 /**
- * The changes that a compaction has dropped from the index, in key order, to be deleted from the backend in revision order. Records are
- * stored by revision, so each page is then rewritten once, and not once for every record in it. A change takes eight bytes here.
+ * Collects the changes that a compaction drops from the index in key order, so that they can be deleted from the backend in
+ * revision order. Records are stored by revision, so each page is then rewritten once, instead of once for every record in it.
+ * Each collected change takes eight bytes.
  */
 
 import { assert } from "../../../lib/assert.ts";
@@ -28,7 +29,10 @@ export class DroppedRevisions {
     this.count++;
   }
 
-  /** Stages the deletion of the next records, oldest first. Returns true if fewer than `countMax` were left. */
+  /**
+   * Stages the deletion of up to `countMax` records, oldest first. Returns true if fewer than `countMax` were left, which means
+   * that all are deleted.
+   */
   deleteRecords(backend: Backend, countMax: number): boolean {
     this.#undeleted ??= this.#drain();
     for (let deleted = 0; deleted < countMax; deleted++) {
@@ -39,7 +43,7 @@ export class DroppedRevisions {
     return false;
   }
 
-  /** Yields the changes, oldest first, and releases their memory on the way. */
+  /** Yields the dropped revisions, oldest first, and frees each group's memory as it is reached. */
   *#drain(): Generator<RevisionKey, undefined> {
     for (const group of Float64Array.from(this.#groups.keys()).sort()) {
       const changes = new Float64Array(this.#groups.get(group)!).sort();

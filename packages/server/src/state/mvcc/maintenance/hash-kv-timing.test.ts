@@ -17,7 +17,7 @@ const bytes = (text: string) => new TextEncoder().encode(text);
 
 /** A key to put or, with a leading dash, to delete. */
 type Change = string;
-/** One log entry: the changes of one revision, or a compaction at this distance before the newest revision. */
+/** One log entry: either the changes of one revision, or a compaction at the newest revision minus `compactBack`. */
 type Entry = readonly Change[] | { readonly compactBack: number };
 
 /** A fake member, whose restarts, snapshots and compaction progress the test controls. */

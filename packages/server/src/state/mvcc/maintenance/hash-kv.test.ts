@@ -74,7 +74,7 @@ test("hashKv() equals etcd's when a compaction leaves no keys, or none that is v
   }
 });
 
-test("hashKv() equals what etcd 3.7.1 gives at the compacted revision itself, and refuses earlier and future ones", async () => {
+test("hashKv() at the compacted revision returns the same hash as etcd 3.7.1, and rejects earlier and future revisions", async () => {
   // Go etcd returns these hashes only after a restart. Until then it repeats the hash from before the compaction.
   for (const [compacted, hash] of [
     [5, 2788028894],
@@ -109,7 +109,7 @@ test("hashKv() at a compacted revision returns the hash that the compaction cach
   assert.deepEqual(await store.hashKv(taken[10]!.hashRevision), { error: "compacted" });
 });
 
-test("hashKv() is independent of compaction progress at a revision that deletes and puts one key", async () => {
+test("hashKv() returns the same hash before and after a compaction runs, even if the compacted revision both deletes and puts the same key", async () => {
   const { clock, store } = openStore();
   fill(store);
   store.write(leases, (txn) => {

@@ -1,8 +1,9 @@
 /**
- * HashKV: a CRC32C over the name of bucket "key" and every record up to a revision, by which members compare their stores. It equals
- * etcd's for the same changes and compacted revision, regardless of the background compaction's progress. Of the records up to the
- * compacted revision, it includes only those visible at the hashed revision, and never tombstones. If no key is visible there, etcd
- * hashes what the compaction leaves: the records visible at the compacted revision.
+ * Computes HashKV, with which members compare their stores: a CRC32C over the name of bucket "key" and every record up to a
+ * revision. The result equals etcd's for the same changes and compacted revision, regardless of the background compaction's
+ * progress. Of the records up to the compacted revision, it includes only those visible at the hashed revision, and never
+ * tombstones. If no key is visible at the hashed revision, it follows etcd and hashes what the compaction leaves: the records
+ * visible at the compacted revision.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import { endOfTurn } from "../../../lib/wait.ts";
@@ -23,7 +24,7 @@ export interface HashParts {
   readonly metrics: StoreMetrics;
 }
 
-/** The hash and the revisions it belongs to. */
+/** The result of HashKV: the hash, and the revisions that it was computed for. */
 export interface HashKv {
   readonly hash: number;
   readonly hashRevision: number;
@@ -82,13 +83,15 @@ export function* hashInSlices(
     const add: VisitEntry = (key, value) => {
       last = decodeRevisionKey(key);
       const { main, sub, tombstone } = last;
-      // A compaction may or may not have reached this record, so skip every record that it could drop.
+      // A running compaction may or may not have deleted records up to the compacted revision yet, so skip every record that it could
+      // drop.
       const visible = main > compacted || tombstone ? undefined : index.get(KeyValue.decode(value).key, seenAt);
       if (main <= compacted && (visible?.main !== main || visible.sub !== sub)) return;
       hash.add(key);
       hash.add(value);
     };
-    // Scan the committed records first, without copying. Records are only appended, so the second loop then reads the newer ones.
+    // First scan the committed records, without copying them. New records are only ever appended, so the second loop picks up the
+    // newer ones where this scan ends.
     for (let start: Uint8Array = new Uint8Array(0); ; yield) {
       const next = view.scan(buckets.key, { start, ...slice }, add);
       if (next === undefined) break;

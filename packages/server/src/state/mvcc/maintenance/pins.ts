@@ -20,7 +20,7 @@ export class Pins {
     return false;
   }
 
-  /** Pins a revision for a read, and returns the function that unpins it. Calling that twice is a bug. */
+  /** Pins a revision for a read, and returns a function that unpins it. The function must be called only once. */
   pin(revision: number): () => void {
     this.#counts.set(revision, (this.#counts.get(revision) ?? 0) + 1);
     return () => {

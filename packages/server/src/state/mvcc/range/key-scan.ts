@@ -6,7 +6,7 @@ import type { KeyIndex } from "../key-index/key-index.ts";
 import type { RangePlan } from "./range-plan.ts";
 import { VersionList } from "./version-list.ts";
 
-/** A restartable scan of an interval. */
+/** A scan of the keys in an interval, which can be restarted from the beginning. */
 export class KeyScan {
   readonly #index: KeyIndex;
   readonly #plan: RangePlan;
@@ -36,7 +36,7 @@ export class KeyScan {
     return this.#from === undefined;
   }
 
-  /** The number of keys in the interval, ignoring filters and limit. It is final when the walk is done. */
+  /** The number of keys in the interval, ignoring filters and limit. It is final when the scan is done. */
   get count(): number {
     return this.#count ?? this.#seen;
   }

@@ -43,7 +43,7 @@ export class RangeCursor {
   /** The source's latest batch of versions. Those from `#at` on are unread. */
   #versions: Versions = [];
   #at = 0;
-  /** Whether the source has nothing after `#versions`. */
+  /** Whether `#versions` is the last batch from the source. */
   #isLast: boolean;
   #answered = 0;
   #isClosed = false;
@@ -92,7 +92,10 @@ export class RangeCursor {
     return found;
   }
 
-  /** Calls `visit` for each of the next key-values, which is valid only during the call. Reaching the end does not close the cursor. */
+  /**
+   * Calls `visit` for each of the next key-values, within `budget`. Each key-value is valid only during its call. Reaching the end
+   * does not close the cursor.
+   */
   visit(budget: SliceBudget, visit: (kv: Uint8Array) => void): void {
     const emit = this.#plan.keysOnly ? (record: Uint8Array) => visit(keyPart(record)) : visit;
     this.#read(budget, { read: (revision) => this.#records.peek(revision), emit });
@@ -104,7 +107,10 @@ export class RangeCursor {
     return this.#records.sharing !== undefined && keep === undefined && order === undefined && !keysOnly;
   }
 
-  /** Like `next`, but returns the backend key instead of each record that is not in memory. Reaching the end does not close the cursor. */
+  /**
+   * Like `next`, but for a record that is not in memory, it returns the backend key instead of the record. Reaching the end does
+   * not close the cursor.
+   */
   locate(budget: SliceBudget): LocatedRecord[] {
     const found: LocatedRecord[] = [];
     this.#read(budget, { read: (revision) => this.#records.locate(revision), emit: (one) => found.push(one) });
@@ -183,7 +189,7 @@ export class RangeCursor {
   }
 }
 
-/** Returns the record without its value, as an array of its own. */
+/** Returns a copy of an encoded KeyValue without its value. The copy shares no memory with `record`. */
 function keyPart(record: Uint8Array): Uint8Array {
   const part = withoutValue(record);
   return part === record ? record.slice() : part;

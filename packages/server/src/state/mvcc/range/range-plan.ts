@@ -1,12 +1,12 @@
 /**
- * Plans a range request once: which interval at which revision, whether keys can be given in the order of the index, and if
- * not, how they are filtered and ordered. The rules and their oddities are etcd's:
+ * Plans a range request: determines its key interval and revision, whether the keys can be returned in index order, and if not,
+ * how to filter and sort them. The rules, including their oddities, are etcd's:
  *
  * - a revision of 0 or less means the current revision; a future or compacted revision is an error;
- * - filters and sorting come before the limit, but a target other than KEY without an order is sorted ascending *after*
- *   the limit has been applied in key order;
+ * - filters and sorting come before the limit, but a target other than KEY without an order is sorted ascending *after* the limit
+ *   has been applied in key order;
  * - an unknown order, which 3.4 accepts, means key order for every target;
- * - the count is that of the interval, ignoring filters and limit; with `count_only` nothing else is looked at.
+ * - the count is the number of keys in the interval, ignoring filters and limit; with `count_only`, nothing else is computed.
  */
 import { type KeyValue, type RangeRequest, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -20,7 +20,7 @@ export interface ReadRevisions {
   readonly current: number;
   /** The revision of the last compaction, which is the oldest readable revision; 0 before the first compaction. */
   readonly compacted: number;
-  /** Whether the index already holds part of the revision after `current`. */
+  /** Whether the key index already holds some changes of the revision after `current`, because a sliced write is suspended. */
   readonly isIndexAhead?: boolean;
 }
 
@@ -29,7 +29,7 @@ export interface RangePlan {
   readonly interval: KeyInterval;
   /** The revision to read at. */
   readonly revision: number;
-  /** The store's revision, for the header. */
+  /** The store's current revision, for the response header. */
   readonly current: number;
   /** Whether the key index is exactly at `revision`, so that its counts of live keys can be used without a scan. */
   readonly isIndexed: boolean;
@@ -42,7 +42,7 @@ export interface RangePlan {
   /** Whether the keys are requested in descending order, which the index supports directly. */
   readonly descending: boolean;
   readonly keep: ((kv: KeyValue) => boolean) | undefined;
-  /** The sort order, unless the range is sorted by key. */
+  /** The order in which to sort the records; undefined if the range is sorted by key. */
   readonly order: RecordOrder | undefined;
 }
 

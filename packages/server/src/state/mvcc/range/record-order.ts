@@ -1,6 +1,7 @@
 /**
- * The sort orders of a range other than by key. A candidate keeps only its sort key, not its record: a number, or the
- * first bytes of its value. Only values with the same first bytes are read again for comparison.
+ * Implements the sort orders of a range other than by key. A version to be sorted (a `Candidate`) keeps only its sort key in
+ * memory, not its record. The sort key is a number, or the first bytes of the value. Records are read again only to compare values
+ * with the same first bytes.
  */
 import { KeyValue, SortTarget } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -9,7 +10,7 @@ import type { Revision } from "../key-index/key-index.ts";
 /** Number of leading bytes of a value that are kept as its sort key. Values with the same leading bytes are read again to compare them. */
 const headBytes = 128;
 
-/** A version waiting to be sorted. */
+/** A key version to be sorted: its revision, and its sort key (`weight`). */
 export interface Candidate extends Revision {
   readonly weight: number | Uint8Array;
 }
@@ -36,7 +37,7 @@ export function recordOrder(target: number, descending: boolean): RecordOrder | 
   return weigh === undefined ? undefined : { descending, weigh };
 }
 
-/** Returns the comparator for sorting candidates. `read` loads a record, which need only stay valid until its next call. */
+/** Returns the comparator for sorting candidates. `read` loads a record, which needs to stay valid only until `read` is called again. */
 export function candidateComparison(
   { descending }: RecordOrder,
   read: (revision: Revision) => Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * The remaining budget of one slice of a range. Bytes and keys bound it while records are in the page cache. Time bounds it when they
- * are not: each record then blocks the event loop for a disk read.
+ * Tracks the remaining budget for reading one slice of a range. The byte and key limits bound a slice whose records are in the
+ * page cache. The time limit bounds a slice whose records are not, because each record then blocks the event loop for a disk read.
  */
 import type { Clock } from "../../../ports/index.ts";
 
@@ -17,7 +17,7 @@ export interface SliceBudget {
 
 /** Tracks the remaining budget of the current slice. A `VersionSource` reads it again after each yield. */
 export class SliceWork {
-  /** The approximate number of keys to examine, and of items to sort. */
+  /** The approximate maximum number of keys to examine, or of items to sort, in the current slice. */
   keysMax = 0;
   readonly #clock: Clock | undefined;
   #bytesLeft = 0;
@@ -33,7 +33,7 @@ export class SliceWork {
     return this.#bytesLeft <= 0;
   }
 
-  /** Begins the next slice. One without a byte limit has no time limit either. */
+  /** Resets the budget for the next slice. A slice without a byte limit has no time limit either. */
   begin({ bytesMax, keysMax }: SliceBudget): void {
     this.keysMax = keysMax;
     this.#bytesLeft = bytesMax;

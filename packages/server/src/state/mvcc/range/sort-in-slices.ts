@@ -1,6 +1,6 @@
 /**
- * A stable sort that can be interrupted, so that sorting a million key-values does not stop the event loop: runs of a few
- * hundred items are sorted at once, then merged two by two until one is left.
+ * A stable merge sort that yields between slices, so that sorting a million key-values does not block the event loop. It sorts
+ * runs of a few hundred items in one step each, and then merges the runs in pairs until one is left.
  */
 
 const runLength = 512;

@@ -16,13 +16,13 @@ import type { SliceWork } from "./slice-work.ts";
 import { sortInSlices } from "./sort-in-slices.ts";
 import { VersionList } from "./version-list.ts";
 
-/** Versions in the requested sort order. */
+/** A list of key versions (their revisions), in the sort order of the range request. */
 export interface Versions {
   readonly length: number;
   at(place: number): Revision | undefined;
 }
 
-/** Yields versions as it finds them and returns the last ones. */
+/** A generator that yields batches of versions as it finds them, and returns the last batch. */
 export type VersionSource = Generator<Versions | undefined, Versions, void>;
 
 /** Yields the versions of a range in ascending key order, one batch per slice. */

@@ -1,6 +1,7 @@
 /**
- * Bucket "meta", under etcd's names: the raft index and term of the last applied entry, and the compactions that were begun
- * and finished. They are staged with the changes they belong to, so that a crash never separates them (etcd-io/etcd#13766).
+ * Reads and writes bucket "meta", with the same keys as etcd. It holds the Raft index and term of the last applied entry, and the
+ * revisions of the scheduled and the finished compaction. Each is staged together with the changes that it describes, so that a
+ * crash never separates them (etcd-io/etcd#13766).
  */
 import { type Backend, type BackendPair, buckets } from "../../../ports/index.ts";
 import { decodeRevisionKey, decodeUint64, encodeRevisionKey, encodeUint64 } from "./revision-key.ts";
@@ -14,25 +15,25 @@ const finishedCompactionName = nameOf("finishedCompactRev");
 /** The keys that record the applied log position, which can differ between members with identical data. */
 export const placeInLog: readonly Uint8Array[] = [consistentIndexName, termName];
 
-/** Returns the raft index of the last entry that a store, or a view of one, holds; 0 for none. */
+/** Returns the Raft index of the last entry applied to a backend or a backend view, or 0 if none is stored. */
 export function readAppliedIndex(backend: Pick<Backend, "get">): number {
   const stored = backend.get(buckets.meta, consistentIndexName.slice());
   return stored === undefined ? 0 : decodeUint64(stored);
 }
 
-/** Returns the term of the last entry that a store, or a view of one, holds; 0 for none. */
+/** Returns the term of the last entry applied to a backend or a backend view, or 0 if none is stored. */
 export function readAppliedTerm(backend: Pick<Backend, "get">): number {
   const stored = backend.get(buckets.meta, termName.slice());
   return stored === undefined ? 0 : decodeUint64(stored);
 }
 
-/** Returns the revision of the last compaction of a store, or of a view of one, finished or not; 0 for none. */
+/** Returns the revision of the last compaction, finished or not, that a backend or a backend view records. Returns 0 if there is none. */
 export function readCompactRevision(backend: Pick<Backend, "get">): number {
   const stored = [scheduledCompactionName, finishedCompactionName].map((name) => backend.get(buckets.meta, name));
   return Math.max(...stored.map((bytes) => (bytes === undefined ? 0 : decodeRevisionKey(bytes).main)));
 }
 
-/** Stages the position of the last applied entry, for code that fills a store. */
+/** Stages the index and term of the last applied entry, for code that fills a new store. */
 export function writeApplied(
   backend: Backend,
   { index, term }: { readonly index: number; readonly term: number },
@@ -40,7 +41,7 @@ export function writeApplied(
   new MetaBucket(backend).setApplied(index, term);
 }
 
-/** Returns the position of the last applied entry as backend pairs, for code that replaces a store. */
+/** Returns the backend key-value pairs that record the index and term of the last applied entry, for code that replaces a store. */
 export function appliedPairs({ index, term }: { readonly index: number; readonly term: number }): BackendPair[] {
   return [
     { bucket: buckets.meta, key: consistentIndexName.slice(), value: encodeUint64(index) },
@@ -48,7 +49,10 @@ export function appliedPairs({ index, term }: { readonly index: number; readonly
   ];
 }
 
-/** Stages a compaction for code that fills a store. It runs when the store is opened, and later writes get revisions after it. */
+/**
+ * Stages the revision of a scheduled compaction, for code that fills a new store. The compaction runs when the store is opened,
+ * and later writes get higher revisions.
+ */
 export function writeScheduledCompaction(backend: Backend, revision: number): void {
   new MetaBucket(backend).scheduledCompaction = revision;
 }

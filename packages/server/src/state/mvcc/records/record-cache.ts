@@ -1,16 +1,20 @@
 /**
- * A direct-mapped cache of recently read or written records, bounded in bytes: a record's slot is its revision modulo the table size, and a
- * new record evicts the one in its slot. Consecutive revisions have different slots, so all the newest records are cached. There are no links,
- * so a miss is as cheap as a hit. The table doubles on a collision, up to its bound; at the byte limit, slots are evicted round robin.
+ * A direct-mapped cache of recently read or written records, limited in bytes. A record's slot is its revision modulo the table
+ * size, and a new record evicts the one in its slot. Consecutive revisions have different slots, so all the newest records are
+ * cached. There is no LRU list to update, so a miss is as cheap as a hit. The table doubles on a collision, up to its maximum
+ * size. At the byte limit, slots are evicted round robin.
  */
 
-/** Overhead of each record in addition to its bytes: the view and its slot. */
+/** Estimated memory overhead in bytes of each cached record, for its `Uint8Array` object and its slot. */
 const entryOverheadBytes = 150;
 const typicalRecordBytes = 350;
 const placesFirst = 512;
 /** The number of slots in the table that tracks what scans have read. */
 const scannedPlaces = 8192;
-/** Number of superseded records that stay cached, because watchers read a key's previous version after a batch of writes is applied. */
+/**
+ * Number of superseded records that stay in the cache. They are kept because watchers read a key's previous version only after a
+ * whole batch of writes has been applied.
+ */
 const expiringMax = 256;
 
 /** Caches records by reference, without copying them on insertion or lookup. */
@@ -25,7 +29,10 @@ export class RecordCache {
   #hand = 0;
   /** Total size of the uncached records that scans have read. It serves as the clock for how recently a scan read a record. */
   #scannedBytes = 0;
-  /** For each slot, a pair: the revision that a scan read last, and `#scannedBytes` at that time. */
+  /**
+   * A hash table of the records that scans have read. Each slot is a pair of numbers: a record's revision, and the value of
+   * `#scannedBytes` when it was read.
+   */
   #scanned: Float64Array | undefined;
   /** A ring buffer with the main and sub revision of the last `expiringMax` records that were passed to `expire`. */
   readonly #expiring = new Float64Array(2 * expiringMax);
@@ -66,7 +73,10 @@ export class RecordCache {
     }
   }
 
-  /** Schedules a record for eviction after `expiringMax` further calls, so that rewriting a few keys does not fill the cache. */
+  /**
+   * Schedules a superseded record to be evicted after `expiringMax` further calls of this method, so that rewriting a few keys
+   * does not fill the cache with their old versions.
+   */
   expire(main: number, sub: number): void {
     const at = this.#expiringAt;
     const oldMain = this.#expiring[at]!;
@@ -86,7 +96,10 @@ export class RecordCache {
     if (this.isScannedAgain(main, sub, record.length)) this.set(main, sub, record.slice());
   }
 
-  /** Notes that a scan reads a record. Returns whether scans have read at most a quarter of the cache's size since its last read. */
+  /**
+   * Notes that a scan is reading a record. Returns true if a scan has read the same record recently, meaning that scans have read
+   * at most a quarter of the cache's size since then.
+   */
   isScannedAgain(main: number, sub: number, sizeBytes: number): boolean {
     this.#scanned ??= new Float64Array(2 * scannedPlaces);
     // Two revisions can map to the same number. That is harmless: a record is then cached on its first read.
@@ -103,7 +116,7 @@ export class RecordCache {
     return (main + sub * 7919) & this.#mask;
   }
 
-  /** Doubles the table. Revisions that had different slots still do. */
+  /** Doubles the size of the table. Revisions that were in different slots cannot collide in the larger table. */
   #grow(): void {
     const mains = this.#mains;
     const subs = this.#subs;

@@ -1,6 +1,6 @@
 /**
- * The stored versions of keys: bucket "key", revision → encoded mvccpb.KeyValue, with a cache in front. Records are handed
- * out as they are stored and must not be changed; they may be kept.
+ * The stored versions of keys: bucket "key", which maps each revision to an encoded mvccpb.KeyValue, with a cache in front.
+ * Records are returned in their stored form. The caller may keep them, but must not modify them.
  */
 import { etcdError, KeyValue } from "@etcd-ts/proto";
 import { retainable } from "@etcd-ts/wire";
@@ -30,7 +30,7 @@ class RecordSlab {
     return record;
   }
 
-  /** Returns zeroed memory of at most `slabRecordBytesMax` bytes. */
+  /** Allocates `size` zeroed bytes from the current slab. `size` must not exceed `slabRecordBytesMax`. */
   take(size: number): Uint8Array {
     if (this.#used + size > this.#slab.length) {
       this.#slab = new Uint8Array(slabBytes);
@@ -46,9 +46,12 @@ export class Records {
   readonly #backend: Backend;
   readonly #cache: RecordCache;
   readonly #slab = new RecordSlab();
-  /** A separate slab for keys and tombstones, which are not cached. In a shared slab, cached records would keep them alive. */
+  /**
+   * A separate slab for keys and tombstones, which are not cached. If they shared a slab with cached records, those records would
+   * keep their memory alive.
+   */
   readonly #uncachedSlab = new RecordSlab();
-  /** The key of the last read; each read overwrites it. */
+  /** A reusable buffer for the backend key of the record to read. Each read overwrites it. */
   readonly #lookup = new Uint8Array(17);
   #isRetired = false;
 
@@ -58,8 +61,8 @@ export class Records {
   }
 
   /**
-   * Marks the backend's content as replaced by a newer state. Reads in progress may continue, because a version is
-   * identical in every store that has it. Reading a version that the new store has compacted throws `compacted`.
+   * Notes that a snapshot has replaced the backend's content with a newer state. Reads in progress may continue, because a version
+   * is identical in every store that has it. Reading a version that the new store has compacted throws `compacted`.
    */
   retire(): void {
     this.#isRetired = true;
@@ -70,13 +73,17 @@ export class Records {
     const cached = this.#cache.get(revision.main, revision.sub);
     if (cached !== undefined) return cached;
 
-    // Caching a view of one of the backend's slabs would keep the whole slab alive, including the records of scans.
+    // Cache a copy if necessary: a view of one of the backend's slabs would keep the whole slab alive, including records that only
+    // scans read.
     const record = retainable(this.#read(revision));
     this.#cache.set(revision.main, revision.sub, record);
     return record;
   }
 
-  /** Returns a record for a large range, without letting that range evict everything else from the cache. */
+  /**
+   * Returns a record from the cache or the backend, without adding it to the cache. Use it for large ranges, which would otherwise
+   * evict everything else.
+   */
   oneOfMany(revision: Revision): Uint8Array {
     return this.#cache.get(revision.main, revision.sub) ?? this.#read(revision);
   }
@@ -96,8 +103,8 @@ export class Records {
   }
 
   /**
-   * Returns the record of a version if it is in memory, and otherwise its key, for another thread to read. Only a record that scans
-   * keep requesting is read here, and cached. Needs `sharing`.
+   * Returns the record of a version if it is in memory, and otherwise its backend key, so that another thread can read it. As an
+   * exception, a record that scans request repeatedly is read on this thread and cached. Requires a backend with `sharing`.
    */
   locate(revision: Revision): LocatedRecord {
     const { main, sub } = revision;
@@ -109,7 +116,7 @@ export class Records {
     return this.sharing!.staged(buckets.key, key) ?? { storedAt: key };
   }
 
-  /** Stages a version and returns its record. */
+  /** Encodes a key-value, stages it in the backend under its revision, and caches it. Returns the encoded record. */
   put({ main, sub }: Revision, kv: KeyValue): Uint8Array {
     const record = this.#slab.encode(kv);
     this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: false }), record);
@@ -117,13 +124,16 @@ export class Records {
     return record;
   }
 
-  /** Reports that a put has replaced a version whose key and value have this size, so that the cache can soon drop it. */
+  /**
+   * Notes that a put has replaced the version at this revision, so that the cache can drop it soon. `bytes` is the size of that
+   * version's key and value.
+   */
   superseded({ main, sub }: Revision, bytes: number): void {
     // Evict only large records. A small one shares a slab with others, so evicting it would free no memory.
     if (bytes > slabRecordBytesMax) this.#cache.expire(main, sub);
   }
 
-  /** Stages a tombstone, which holds the key alone. */
+  /** Stages a tombstone record, which contains only the key. */
   bury({ main, sub }: Revision, key: Uint8Array): void {
     const tombstone = this.#uncachedSlab.encode(tombstoneOf(key, 0));
     this.#backend.put(buckets.key, encodeRevisionKey({ main, sub, tombstone: true }), tombstone);

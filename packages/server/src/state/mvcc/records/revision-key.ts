@@ -24,7 +24,7 @@ export function encodeRevisionKey({ main, sub, tombstone }: RevisionKey): Uint8A
   return key;
 }
 
-/** Writes the 17 bytes without the tombstone mark into an existing array, which lookups can reuse. */
+/** Writes the 17-byte backend key of a revision, without the tombstone mark, into `key`. This lets lookups reuse one array. */
 export function writeRevision(key: Uint8Array, main: number, sub: number): void {
   writeUint64(key, 0, main);
   key[8] = underscore;

@@ -10,7 +10,10 @@ export interface ApplyContext {
   readonly responseBytesMax?: number;
 }
 
-/** An applied request. The response's header carries the revision alone: the sender fills in the rest. */
+/**
+ * The result of an applied request. Only the revision is set in the response's header; the member that sends the response fills in
+ * the rest.
+ */
 export interface Applied<Response> {
   readonly response: Response;
   /** Events of the changes; `undefined` when nothing changed. */

@@ -1,4 +1,4 @@
-/** DeleteRange: a tombstone for every key of an interval. */
+/** Applies a DeleteRange request, which writes a tombstone for every key in an interval. */
 import type { DeleteRangeRequest, raw } from "@etcd-ts/proto";
 import { atOnce, type Slices } from "../../../lib/slices.ts";
 import { intervalOf } from "../key-interval.ts";

@@ -5,13 +5,13 @@ import type { MvccStore } from "../store.ts";
 import type { LeaseAttachments, WriteTxn } from "../write-txn.ts";
 import { type Applied, type ApplyContext, revisionHeader } from "./applied.ts";
 
-/** Applies a put, or returns why it cannot be done. */
+/** Applies a put request. Returns its result, or the failure that prevents it from being applied. */
 export function applyPut(
   store: MvccStore,
   request: PutRequest,
   ctx: ApplyContext,
 ): Applied<raw.PutResponseRaw> | Failure {
-  // A write transaction cannot roll back, so every check comes before it.
+  // A write transaction cannot roll back, so make every check before starting it.
   const refused = refusedLease(request, ctx.leases) ?? refusedIgnore(store, request);
   if (refused !== undefined) return refused;
 
@@ -23,7 +23,10 @@ export function applyPut(
   return { response: { header: revisionHeader(store.currentRevision), prevKv }, changes };
 }
 
-/** Returns why a put of a transaction cannot be done, checked against the state before the transaction. */
+/**
+ * Checks a put in a transaction against the state before the transaction. Returns the reason for rejecting it, or undefined if it
+ * can be applied.
+ */
 export function refusedPut(store: MvccStore, request: PutRequest, leases: LeaseAttachments): Failure | undefined {
   return refusedIgnore(store, request) ?? refusedLease(request, leases);
 }

@@ -1,7 +1,7 @@
 /**
- * Txn: the compares select the branch, whose operations then run in order at one revision. Everything that could fail
- * (missing leases and keys, reads at compacted or future revisions) is checked along the selected branches before the
- * first write, so that a transaction is atomic and has the same result on every member (etcd-io/etcd#18667, #21432).
+ * Applies a Txn request. The compares select the branch, whose operations then run in order at one revision. Everything that could
+ * fail (missing leases and keys, reads at compacted or future revisions) is checked along the selected branches before the first
+ * write, so that a transaction is atomic and has the same result on every member (etcd-io/etcd#18667, #21432).
  */
 import { type RangeRequest, type RequestOp, ResponseHeader, raw, type TxnRequest } from "@etcd-ts/proto";
 import { assert } from "../../../lib/assert.ts";
@@ -24,13 +24,13 @@ const inlineBytesMax = 256 * 1024;
 
 /** The context of a transaction. */
 export interface TxnContext extends ApplyContext {
-  /** Whether ranges may be left unread in the response: see `txn-parts.ts`. */
+  /** Whether the response may contain ranges that have not been read yet (see `txn-parts.ts`). */
   readonly defersRanges?: boolean;
   /** Called before a valid transaction changes anything, with the operations that it will run, in order. Throws to reject it. */
   readonly checkOperations?: ((operations: readonly RequestOp[]) => void) | undefined;
 }
 
-/** Applies a transaction, or returns why it cannot be done. */
+/** Applies a transaction in one step. Returns its result, or the failure that prevents it from being applied. */
 export function applyTxn(store: MvccStore, request: TxnRequest, ctx: TxnContext): Applied<AppliedTxn> | Failure {
   return atOnce(applyTxnInSlices(store, request, ctx));
 }
@@ -81,9 +81,10 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 }
 
 /**
- * Runs the operations of a branch and collects their encoded ResponseOps. Every member does that for every transaction, also on replay at startup, so
- * a response that exhausted memory would crash all of them repeatedly. Beyond `responseBytesMax`, no more key-values are therefore read or kept. The
- * remaining writes still run, and the client gets an error that the response is too large, as from etcd.
+ * Runs the operations of a transaction's branch, and collects their encoded ResponseOps. Every member does this for every
+ * transaction, including during WAL replay, so a response that exhausted memory would crash all members repeatedly. Therefore, no
+ * more key-values are read or kept once the response exceeds `responseBytesMax`. The remaining writes still run, and, as in etcd,
+ * the client gets an error that the response is too large.
  */
 class TxnReply {
   readonly #store: MvccStore;
@@ -158,12 +159,12 @@ class TxnReply {
   #deferred(request: RangeRequest): RangeRequest | undefined {
     if (this.#deferredPath === undefined) return undefined;
     if (isSingleKey(request.rangeEnd) && this.#bytes < inlineBytesMax) return undefined;
-    // The store's revision advances only when the transaction ends.
+    // `currentRevision` is still the revision before the transaction, because it advances only when the transaction ends.
     this.#deferral ??= new RangeDeferral(this.#deferredPath, this.#store.currentRevision);
     return this.#deferral.equivalentOf(request);
   }
 
-  /** Returns whether these key-values make the response too large, and records that if so. */
+  /** Returns whether adding these key-values would make the response too large. If so, it also marks the response as too large. */
   #isBeyond(kvs: readonly Uint8Array[]): boolean {
     let bytes = this.#bytes;
     for (const kv of kvs) bytes += kv.length;

@@ -12,13 +12,13 @@ export interface CheckOptions {
   /** Treats unknown sort orders and targets as no sorting, as releases before 3.6 do. */
   readonly lenientSort?: boolean;
   /**
-   * Lets an open-ended delete overlap puts, as etcd 3.4 does by mistake. The operations then run in order, which is
-   * safe in this server.
+   * If true, a transaction may put a key inside the range of an open-ended delete, which etcd 3.4 allows by mistake. The
+   * operations then run in order, which is safe in this server.
    */
   readonly lenientFromKey?: boolean;
 }
 
-/** Returns why a range request is refused, `undefined` when it is not. */
+/** Validates a range request. Returns the reason for rejecting it, or `undefined` if it is valid. */
 export function checkRange(request: RangeRequest, { lenientSort = false }: CheckOptions = {}): Failure | undefined {
   if (request.key.length === 0) return failure("emptyKey");
   if (lenientSort) return undefined;
@@ -26,14 +26,14 @@ export function checkRange(request: RangeRequest, { lenientSort = false }: Check
   return known ? undefined : failure("invalidSortOption");
 }
 
-/** Returns why a put request is refused, `undefined` when it is not. */
+/** Validates a put request. Returns the reason for rejecting it, or `undefined` if it is valid. */
 export function checkPut({ key, value, lease, ignoreValue, ignoreLease }: PutRequest): Failure | undefined {
   if (key.length === 0) return failure("emptyKey");
   if (ignoreValue && value.length > 0) return failure("valueProvided");
   return ignoreLease && lease !== 0n ? failure("leaseProvided") : undefined;
 }
 
-/** Returns why a delete request is refused, `undefined` when it is not. */
+/** Validates a delete request. Returns the reason for rejecting it, or `undefined` if it is valid. */
 export function checkDeleteRange({ key }: DeleteRangeRequest): Failure | undefined {
   return key.length === 0 ? failure("emptyKey") : undefined;
 }

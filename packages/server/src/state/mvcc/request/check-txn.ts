@@ -1,6 +1,7 @@
 /**
- * Validates a transaction before it is proposed: its sizes, then every operation of both branches, then that no key is
- * written twice. A nested transaction's operation limit is its parent's, minus the parent's largest list.
+ * Validates a transaction before it is proposed. It checks the number of compares and operations, then every operation of both
+ * branches, and then that no key is written twice. A nested transaction's limit on operations is its parent's limit, minus the
+ * length of the parent's longest list (`compare`, `success` or `failure`).
  */
 import type { TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -14,7 +15,7 @@ const maxTxnOps = 128;
  */
 const costMax = 65_536;
 
-/** Returns why a transaction is refused, `undefined` when it is not. */
+/** Validates a transaction. Returns the reason for rejecting it, or `undefined` if it is valid. */
 export function checkTxn(request: TxnRequest, options: CheckOptions = {}): Failure | undefined {
   const cost = { left: costMax };
   return (

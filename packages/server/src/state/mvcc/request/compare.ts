@@ -1,14 +1,15 @@
 /**
- * Compares of a transaction. A missing key compares as if all its numbers were 0, but a value compare of it is false
- * whatever the operator. A range compare must hold for every key; an empty interval counts as a missing key. An operand
- * that does not match the compare's target counts as unset, and a compare with an unknown operator is true.
+ * Evaluates the compares of a transaction. A missing key compares as if its version, revisions and lease were 0, but a value
+ * compare of a missing key is false whatever the operator. A range compare must hold for every key in the range, and a range
+ * without keys counts as a missing key. An operand that does not match the compare's target counts as unset, and a compare with an
+ * unknown operator is true.
  */
 import { type Compare, CompareResult, CompareTarget, KeyValue } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
 import { intervalOf, isSingleKey } from "../key-interval.ts";
 import type { MvccStore } from "../store.ts";
 
-/** A version of a key; without value and lease where no compare needs them. */
+/** The fields of a KeyValue that a compare reads. The value and the lease may be absent if no compare needs them. */
 type Compared = Pick<KeyValue, "createRevision" | "modRevision" | "version"> & Partial<KeyValue>;
 
 const missing = KeyValue.create();
@@ -20,13 +21,13 @@ export function holds(store: MvccStore, compare: Compare): boolean {
     const found = store.every(intervalOf(key, rangeEnd), (record) => holdsFor(KeyValue.decode(record), compare));
     return found.count === 0 ? holdsFor(undefined, compare) : found.holds;
   }
-  // Revisions and versions are in the index, so the compares that locks use need no record read.
+  // Revisions and versions are in the key index, so comparing them, as distributed locks do, needs no read of the record.
   if (target !== CompareTarget.VALUE && target !== CompareTarget.LEASE) return holdsFor(store.newest(key), compare);
   const record = store.get(key);
   return holdsFor(record && KeyValue.decode(record), compare);
 }
 
-/** Returns whether the compare holds for a version of a key, `undefined` for a missing one. */
+/** Returns whether the compare holds for the key-value `kv`. Pass `undefined` as `kv` for a key that does not exist. */
 function holdsFor(kv: Compared | undefined, compare: Compare): boolean {
   if (kv === undefined && compare.target === CompareTarget.VALUE) return false;
   const difference = differenceOf(kv ?? missing, compare);

@@ -3,7 +3,7 @@ import type { raw } from "@etcd-ts/proto";
 import type { RangeResult } from "../store.ts";
 import { revisionHeader } from "./applied.ts";
 
-/** Returns the response to a range; its header carries the revision alone. */
+/** Builds a RangeResponse from a range result. Only the revision is set in its header. */
 export function rangeResponse({ revision, kvs, more, count }: RangeResult): raw.RangeResponseRaw {
   return { header: revisionHeader(revision), kvs, more, count };
 }

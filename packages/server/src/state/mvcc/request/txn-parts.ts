@@ -1,6 +1,7 @@
 /**
- * The response of a transaction whose ranges are not read yet. Reading them while the entry is applied would block every member
- * for as long as it takes. Deferred, they are read in slices by the one member that responds (`txn-stream.ts`).
+ * Represents the response of a transaction whose ranges have not been read yet. Reading them while the entry is applied would
+ * block every member for the whole read. Instead, only the member that responds to the client reads them, later and in slices
+ * (`txn-stream.ts`).
  */
 import type { RangeRequest, RequestOp, raw, TxnRequest } from "@etcd-ts/proto";
 import { compareBytes } from "../../../lib/bytes.ts";
@@ -12,7 +13,7 @@ import { findOnPath, refusedRange, type TxnPath, takePath } from "./txn-path.ts"
 /** Maximum number of writes that a range is checked against for overlap. If there are more, an overlap is assumed. */
 const comparedWritesMax = 256;
 
-/** A range that is still to be read. Open it before the store changes again. */
+/** A range of a transaction that has yet to be read. Open its cursor before the store changes again. */
 export interface DeferredRange {
   readonly request: RangeRequest;
   /** The revision to report in the header of this range's response. */
@@ -32,7 +33,10 @@ export interface AppliedTxn extends raw.TxnResponseRaw {
   isTooLarge?: boolean;
 }
 
-/** Evaluates the compares of a read-only transaction and defers all its ranges, or returns why one cannot be read. */
+/**
+ * Evaluates the compares of a read-only transaction, and returns its response with all ranges left to be read later. Returns a
+ * failure if a range requests an unavailable revision.
+ */
 export function deferReads(store: MvccStore, request: TxnRequest): TxnParts | Failure {
   const tally = store.tally();
   const path = takePath(store, request, tally);
@@ -52,7 +56,7 @@ function partsOf(path: TxnPath, headerRevision: number): TxnParts {
 /** Finds, for a range in a transaction that also writes, a revision at which it can be read afterwards with the same result. */
 export class RangeDeferral {
   readonly #writes: KeyInterval[] = [];
-  /** For each range, the number of writes before it. */
+  /** A map from each range request to the number of writes that precede it in the transaction. */
   readonly #positions = new Map<RangeRequest, number>();
   readonly #revisionBefore: number;
 
@@ -66,7 +70,10 @@ export class RangeDeferral {
     });
   }
 
-  /** Returns a request with the same result after the transaction, or undefined if the range is written both before and after its read. */
+  /**
+   * Returns a range request that, if it runs after the transaction, gives the same result as `request` does within the
+   * transaction. Returns undefined if the transaction writes to the range both before and after `request`.
+   */
   equivalentOf(request: RangeRequest): RangeRequest | undefined {
     if (request.revision > 0) return request;
     const position = this.#positions.get(request)!;

@@ -1,6 +1,6 @@
 /**
- * The branches that a transaction takes, including nested ones. They are evaluated once, against the state before any
- * write, so that all operations can be validated before any is executed.
+ * Determines which branches a transaction and its nested transactions take. The compares are evaluated once, against the state
+ * before any write, so that all operations can be validated before any is executed.
  */
 import type { RangeRequest, RequestOp, TxnRequest } from "@etcd-ts/proto";
 import { type Failure, failure } from "../failure.ts";
@@ -12,7 +12,7 @@ import { holds } from "./compare.ts";
 export interface TxnPath {
   readonly succeeded: boolean;
   readonly operations: readonly RequestOp[];
-  /** The paths through the nested transactions among the operations, in their order. */
+  /** The branches taken through each nested transaction in `operations`, in the same order. */
   readonly nested: readonly TxnPath[];
 }
 
@@ -46,7 +46,7 @@ export function operationsOn(path: TxnPath): RequestOp[] {
   return operations;
 }
 
-/** Returns why a range of a transaction cannot be read, `undefined` when it can. */
+/** Returns `futureRevision` or `compacted` if a range in a transaction requests an unavailable revision, and otherwise undefined. */
 export function refusedRange(store: MvccStore, { revision }: RangeRequest): Failure | undefined {
   if (revision > store.currentRevision) return failure("futureRevision");
   return revision > 0 && revision < store.compactRevision ? failure("compacted") : undefined;

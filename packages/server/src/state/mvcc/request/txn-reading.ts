@@ -41,7 +41,7 @@ export class TxnReading {
       for (const range of rangesOf(path)) {
         tally.range();
         const cursor = store.openRangeUncounted(range);
-        // The range was validated in this same turn, so it cannot fail.
+        // Opening the cursor cannot fail, because the range was validated in this same event loop turn.
         if (!isFailure(cursor)) reads.push({ cursor, kvs: [] });
       }
     }
@@ -86,7 +86,7 @@ export class TxnReading {
     }
   }
 
-  /** Returns the response, once everything is read; its header carries the revision alone. */
+  /** Returns the transaction's response. Call it after all ranges have been read. Only the revision is set in its header. */
   response(): raw.TxnResponseRaw {
     return { ...this.#responseOf(this.#path, this.#reads.values()), header: revisionHeader(this.#revision) };
   }

@@ -1,4 +1,4 @@
-/** Random requests over a few keys, so that most of them overlap. */
+/** Generators of random requests. They use only a few keys, so that most requests overlap. */
 import {
   Compare,
   CompareResult,
@@ -29,7 +29,10 @@ const span = fc.oneof(
   key.map((k) => ({ key: k, rangeEnd: fromKey })),
   fc.constant({ key: fromKey, rangeEnd: fromKey }),
 );
-/** A revision as an offset before the current one; negative is in the future. It is resolved when the request runs. */
+/**
+ * Generates a revision as a distance before the current revision; a negative distance is in the future. It is converted to a
+ * revision when the request runs.
+ */
 const back = fc.oneof({ weight: 4, arbitrary: fc.nat(12) }, { weight: 1, arbitrary: fc.integer({ min: -2, max: -1 }) });
 const maybe = <T>(arbitrary: fc.Arbitrary<T>, otherwise: T) =>
   fc.oneof({ weight: 4, arbitrary: fc.constant(otherwise) }, { weight: 1, arbitrary });

@@ -1,15 +1,16 @@
 /**
  * Brings lagging watchers up to date from the history, in bounded slices between other work.
  *
- * A slice is read from one watcher's position and serves every watcher whose position is inside it, so a thousand watchers that resume
- * together cost one read. Streams, and the watchers of each, are served round-robin. A stream that received more than its share from
- * others' slices waits for its next turn (deficit round robin), so none can starve another (etcd-io/etcd#15402, #17529). A watcher
- * whose position was compacted is cancelled, never skipped ahead.
+ * A slice is read from one watcher's position and serves every watcher whose position is inside it, so a thousand watchers that
+ * resume together cost one read. Streams, and the watchers within each stream, are served round-robin. A stream that has received
+ * more than its fair share from slices read for other streams waits for its next turn (deficit round robin), so no stream can
+ * starve another (etcd-io/etcd#15402, #17529). A watcher whose position was compacted is cancelled, never skipped ahead.
  *
- * A replay of revisions from before a watch was created is a long read, and yields to writes. Watchers that fell behind later never
- * yield, so that they catch up.
+ * A replay of revisions from before a watch was created counts as a long read, and gives way to writes. Watchers that fell behind
+ * after their creation do not give way to writes, because they must catch up.
  *
- * A large revision takes many turns: one scan measures it for all watchers at that revision, then each is sent its share.
+ * A large revision takes many turns: one scan measures it for all watchers at that revision, and then each watcher is sent its
+ * part.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { Clock, Timer } from "../../../ports/index.ts";
@@ -28,7 +29,10 @@ import { WatcherIndex } from "./watcher-index.ts";
 const runEvents = 4096;
 /** Number of bytes that each stream may be sent per round: the quantum of deficit round robin. */
 const quantumBytes = 256 * 1024;
-/** Maximum bytes sent for one slice over all streams. The remaining streams read the slice again in their own turn. */
+/**
+ * Maximum number of bytes sent to all streams together from one slice of history. Streams that are left out read the slice again
+ * in their own turn.
+ */
 const fanOutBytes = 1024 * 1024;
 
 /** Dependencies of the catch-up: history and clock, and the hub it belongs to. */
@@ -42,7 +46,7 @@ export interface CatchUpParts {
   readonly largeBytes: number;
   /** The last revision whose events were passed to `notify`. */
   revision(): number;
-  /** Receives a watcher that has caught up. */
+  /** Called when a watcher has caught up. */
   synced(watcher: Watcher): void;
 }
 
@@ -52,7 +56,10 @@ export class CatchUp {
   readonly #index = new WatcherIndex();
   /** Streams that have lagging watchers and a sink that accepts events, in round-robin order. */
   readonly #turns = new Set<WatcherStream>();
-  /** Streams whose next watcher is replaying old revisions. They wait in the queue of long reads (`queueReplay`), not in `#turns`. */
+  /**
+   * The streams whose next watcher is replaying old revisions. These streams wait in the queue of long reads (`queueReplay`), not
+   * in `#turns`.
+   */
   readonly #replays = new Set<WatcherStream>();
   readonly #pins: HistoryPins;
   #timer: Timer | undefined;
@@ -67,7 +74,7 @@ export class CatchUp {
     return this.#index.size;
   }
 
-  /** Adds a watcher whose position is not in the future. */
+  /** Adds a watcher as lagging, and schedules its stream to be served. The watcher's position must not be a future revision. */
   add(watcher: Watcher): void {
     watcher.state = watcherStates.lagging;
     this.#index.add(watcher);
@@ -89,12 +96,15 @@ export class CatchUp {
     this.#pins.add(watcher);
   }
 
-  /** Reports that a snapshot has replaced the store. */
+  /** Drops the pins of compacted revisions. Call it after a snapshot has replaced the store. */
   restored(): void {
     this.#pins.dropCompacted();
   }
 
-  /** Schedules a stream again, when it accepts events again or another of its watchers has fallen behind. */
+  /**
+   * Schedules a stream's lagging watchers to be served. Call it when the stream accepts events again, or when another of its
+   * watchers has fallen behind.
+   */
   wake(stream: WatcherStream): void {
     if (stream.lagging.size === 0 || !stream.hasRoom || this.#replays.has(stream)) return;
     if (stream.queueReplay === undefined || nextWatcherOf(stream)?.isReplaying !== true) {
@@ -138,7 +148,7 @@ export class CatchUp {
     return cost;
   }
 
-  /** Does one slice of work for a watcher; returns the cost in events. */
+  /** Sends or scans one slice of history for a lagging watcher. Returns the cost of that work, measured in small events. */
   #serve(watcher: Watcher): number {
     const { history, revision } = this.#parts;
     const { stream, large, position } = watcher;
@@ -156,7 +166,8 @@ export class CatchUp {
   #deliver(first: Watcher, batches: readonly RevisionEvents[]): number {
     const from = first.position;
     const floor = this.#pins.floorOf(first);
-    // Whether an event has its previous value must not depend on which watcher's slice is read.
+    // A watcher shares this slice only if it gets the same previous values as from a slice of its own. At the first revision, those
+    // depend on the oldest revision that the watcher may read.
     const joins = (watcher: Watcher) =>
       watcher.large === undefined &&
       (watcher.position > from ||
@@ -176,8 +187,8 @@ export class CatchUp {
   }
 
   /**
-   * Queues the events of whole revisions for the watchers that `takes` accepts. Stops before a large revision, or when the cost reaches
-   * `runEvents`. Returns the last revision covered, and the cost in events.
+   * Queues the events of whole revisions for the watchers for which `takes` returns true. Stops before a large revision, or when
+   * the cost reaches `runEvents`. Returns the last revision covered, and the cost in units of one small event.
    */
   #enqueue(
     batches: readonly RevisionEvents[],
@@ -229,7 +240,10 @@ export class CatchUp {
     return sentBytes;
   }
 
-  /** Measures the next slice of a large revision. After the last slice, each watcher gets its share to send, or skips the revision. */
+  /**
+   * Measures the next slice of a large revision, and returns the cost. After the last slice, each watcher is assigned the events
+   * to be sent to it, or skips the revision if it has none.
+   */
   #scan(scan: PendingScan): number {
     const cost = scan.measure();
     if (!scan.isDone) return cost;

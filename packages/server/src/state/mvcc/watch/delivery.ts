@@ -10,7 +10,7 @@ import type { Outbox } from "./outbox.ts";
 import { sizeOfResponse } from "./response-writer.ts";
 import type { Watcher } from "./watcher.ts";
 
-/** Headers and sizes of the responses that `deliver` writes. */
+/** The header cache and the size limits that `deliver` uses to write responses. */
 export interface DeliveryParts {
   readonly headers: HeaderCache;
   /** The size in bytes at which a response is split into fragments, for watchers that request fragments. */
@@ -20,8 +20,8 @@ export interface DeliveryParts {
 }
 
 /**
- * Writes one response (or one run of fragments) with the oldest of the watcher's pending events, none of which may be
- * evicted. Returns how many events it took.
+ * Writes one response (or one series of fragments) with the watcher's oldest pending events, and returns how many events it wrote.
+ * None of the pending events may have been evicted.
  */
 export function deliver(
   watcher: Watcher,

@@ -1,10 +1,10 @@
 /**
- * The field `header` of a WatchResponse, encoded once for a revision and shared by all responses that carry it.
- * The ids of a member never change, so that revision, term and leader identify a header.
+ * Caches the encoded `header` field of a WatchResponse, so that all responses for a revision share one encoding. The cluster ID
+ * and member ID never change, so the revision, term and leader identify a header.
  */
 import { ResponseHeader } from "@etcd-ts/proto";
 
-/** Makes headers with the ids and the term of this member and a given revision. */
+/** Creates response headers with this member's cluster ID, member ID and term, and a given revision. */
 export interface HeaderSource {
   at(revision: number): ResponseHeader;
 }
@@ -34,7 +34,7 @@ export class HeaderCache {
     return this.#source.at(revision);
   }
 
-  /** Returns the encoded field, tag and length included, which must not be changed. */
+  /** Returns the encoded `header` field for a revision, including its tag and length. The caller must not modify the bytes. */
   field(revision: number): Uint8Array {
     const header = this.#source.at(revision);
     const slot = this.#slots[revision % slotCount];

@@ -1,7 +1,7 @@
 /**
  * Protects the history from compaction for watchers that are behind because of a large revision, until they have caught up. A
- * compaction takes effect for all other reads at once, but deletes its records only after that. A watcher loses its pin when a
- * compaction has waited for a minute, or while its client has read nothing for a few seconds.
+ * compaction takes effect at once for all other reads, but deletes its records only after these watchers have read them. A watcher
+ * loses its pin if a compaction has waited for it for a minute, or if its client has read nothing for a few seconds.
  */
 import type { Clock, Timer } from "../../../ports/index.ts";
 import type { WatchHistory } from "./watch-history.ts";
@@ -42,7 +42,10 @@ export class HistoryPins {
     return this.#pins.get(watcher)?.revision ?? this.#history.compactRevision;
   }
 
-  /** Pins the watcher's position, and the revision before it for previous values, as far as they are not compacted. */
+  /**
+   * Pins the revision before the watcher's position, which holds the previous values of its next events, and all later revisions.
+   * If that revision is already compacted, pins the compacted revision instead.
+   */
   add(watcher: Watcher): void {
     if (this.#pins.has(watcher)) return;
     const revision = Math.max(watcher.position - 1, this.#history.compactRevision);
@@ -69,7 +72,7 @@ export class HistoryPins {
     this.#timer = undefined;
   }
 
-  /** Drops the pins below the compacted revision, after a snapshot has replaced what they protected. */
+  /** Drops the pins below the compacted revision. Call it after a snapshot has replaced the history that they protected. */
   dropCompacted(): void {
     for (const [watcher, { revision }] of this.#pins) if (revision < this.#history.compactRevision) this.#drop(watcher);
   }

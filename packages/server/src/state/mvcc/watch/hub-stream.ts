@@ -1,10 +1,9 @@
 /**
- * One watch stream of a client: its watchers by ID, the responses to its requests, and the queue of watchers with
- * events to send.
+ * One watch stream of a client: its watchers by ID, the responses to its requests, and the queue of watchers with events to send.
  *
- * Responses are ordered: "created" precedes the first event, a watcher's events are in revision order, and progress
- * follows every event up to its revision (etcd-io/etcd#15220). While the sink is paused, each watcher queues a limited
- * number of events. One that would need more falls behind, and reads the history later.
+ * Responses are ordered: "created" precedes the first event, a watcher's events are in revision order, and a progress notification
+ * follows every event up to its revision (etcd-io/etcd#15220). While the sink is paused, each watcher queues a limited number of
+ * events. A watcher that exceeds the limit falls behind, and reads the history later.
  */
 import { assert } from "../../../lib/assert.ts";
 import type { SampledTimer } from "../../../lib/sampled-timer.ts";
@@ -32,9 +31,9 @@ export interface StreamParts {
   readonly writer: ResponseWriter;
   readonly chunks: EventChunks;
   readonly metrics: WatchMetrics;
-  /** Times the sending of events, for all streams. */
+  /** The timer that measures how long sending events takes. All streams share it. */
   readonly sendTimer: SampledTimer;
-  /** Times the sending of responses to requests. */
+  /** The timer that measures how long it takes to send a response without events, such as "created" or "canceled". */
   readonly controlTimer: SampledTimer;
   /** Total number of queued events in all streams. */
   readonly pending: { count: number };
@@ -48,7 +47,7 @@ export interface StreamParts {
   revision(): number;
   /** Registers a new watcher as synced or lagging, depending on its position. */
   admit(watcher: Watcher): void;
-  /** Removes a watcher that has not ended. */
+  /** Removes a synced or lagging watcher from the hub. It must not be called for a watcher that has ended. */
   remove(watcher: Watcher): void;
   /** Marks a watcher as lagging, because its queued events were dropped. */
   fallBehind(watcher: Watcher): void;
@@ -60,7 +59,7 @@ export interface StreamParts {
 
 /** Watch id of responses that belong to no watcher. */
 const noWatch = -1;
-/** Largest message that gRPC clients can receive. */
+/** Maximum size in bytes of a message that gRPC clients can receive. */
 const messageBytesMax = 2 ** 31 - 1;
 const filterNoPut = 0;
 const filterNoDelete = 1;
@@ -77,7 +76,10 @@ export class HubStream implements WatchStream, WatcherStream {
   #progressTimer: Timer | undefined;
   #closed = false;
   #sender: RevisionSender | undefined;
-  /** Whether the client has cancelled the watcher that is being sent a large revision. The cancellation waits until that is sent. */
+  /**
+   * Whether the client has cancelled the watcher that is receiving a large revision. The cancellation is delayed until the
+   * revision has been sent.
+   */
   #isCancelDue = false;
   resumeCount = 0;
   readonly lagging = new Set<Watcher>();
@@ -201,7 +203,8 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   enqueue(watcher: Watcher, event: SharedEvent): void {
-    // A push onto an empty array allocates room for 17 items, and only a slow client gets a second event.
+    // Create an array of exactly one item, because a push onto an empty array allocates room for 17. Only a slow client ever has a
+    // second pending event.
     if (watcher.pending.length === 0) watcher.pending = [event];
     else watcher.pending.push(event);
     this.pendingEvents++;
@@ -251,7 +254,10 @@ export class HubStream implements WatchStream, WatcherStream {
     this.#endShare(watcher);
   }
 
-  /** Finishes sending a large revision: sends the responses and events that were queued behind it, and any deferred cancellation. */
+  /**
+   * Finishes sending a large revision. Sends the responses and events that were queued behind it, and carries out any deferred
+   * cancellation.
+   */
   #endShare(watcher: Watcher): void {
     this.#sender = undefined;
     this.#outbox.release();

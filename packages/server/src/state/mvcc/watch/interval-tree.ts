@@ -7,7 +7,7 @@
  */
 import { assert } from "../../../lib/assert.ts";
 
-/** An interval from `start` to before `end`; without `end`, to the last key. */
+/** A half-open key interval [`start`, `end`). If `end` is undefined, the interval has no upper bound. */
 export interface Interval {
   readonly start: string;
   readonly end: string | undefined;
@@ -38,7 +38,7 @@ export class IntervalTree<T> {
       return;
     }
     const { start, end } = interval;
-    // Marsaglia's xorshift. Any sequence that keeps the tree shallow is sufficient.
+    // Draw the node's priority with Marsaglia's xorshift. Any pseudo-random sequence that keeps the tree shallow would do.
     this.#random ^= this.#random << 13;
     this.#random ^= this.#random >>> 17;
     this.#random ^= this.#random << 5;
@@ -54,7 +54,7 @@ export class IntervalTree<T> {
     this.#root = insert(this.#root, fresh);
   }
 
-  /** Takes a member out of an interval it was added to. */
+  /** Removes a member from an interval. The member must have been added to that interval. */
   remove(interval: Interval, member: T): void {
     const node = find(this.#root, interval);
     assert(node?.members.delete(member) === true, "the member is not in this interval");

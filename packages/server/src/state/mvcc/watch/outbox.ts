@@ -1,37 +1,41 @@
 /**
- * The output of one stream: events go through the shared writer, and all other responses are sent whole. While the sink
- * is paused it writes no events. The few responses to requests are still sent, in order, except that they wait for the
- * end of a large revision.
+ * The output side of one watch stream. Responses with events go through the shared writer, and all other responses are passed to
+ * the sink directly. While the sink is paused, no events are written. The few responses to requests are still sent, in order,
+ * except that they wait while a large revision is being sent.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import { joined } from "../../../lib/bytes.ts";
 import { messagesOf, type ResponseParts, type ResponseWriter, sizeOfResponse } from "./response-writer.ts";
 
 /**
- * Receives the responses of a stream. Returning `false` accepts the response but pauses the stream until its `writable()` is called,
- * which must not happen inside the call. While paused, only already encoded responses and those to new requests are sent. The sink
- * owns the bytes, which never change. It may close any stream inside the call, to free memory.
+ * Receives the responses of a watch stream. If the sink returns `false`, it has accepted the response, but the stream pauses until
+ * the stream's `writable()` is called. The sink must not call `writable()` while it is receiving a response, but it may close any
+ * stream then, to free memory. A paused stream sends only responses that are already encoded, and responses to new requests. The
+ * sink owns the bytes that it receives, which never change.
  */
 export interface WatchSink {
-  /** Takes one encoded WatchResponse, without a frame. */
+  /** Sends one encoded WatchResponse, which has no gRPC frame prefix. */
   send(message: Uint8Array): boolean;
   /** Sends several messages at once, each with gRPC's 5-byte prefix. A sink without this method gets them one by one. */
   sendFramed?(frames: Uint8Array, count: number): boolean;
   /** The sink for the responses of large revisions, which are written in pieces. If absent, each such response goes to `send` whole. */
   readonly pieces?: PieceSink;
-  /** Runs a slice of a replay later, in its turn among long reads. Without it, a replay is served like any watcher that is behind. */
+  /**
+   * Schedules one slice of a history replay, in the queue that it shares with other long reads. If this is absent, a replay is
+   * served like any other lagging watcher.
+   */
   readonly queueReplay?: (slice: () => void) => void;
 }
 
-/** Takes a response in pieces. */
+/** A sink that receives one watch response in several pieces. */
 export interface PieceSink {
   /** Starts a response of this size. */
   begin(sizeBytes: number): void;
-  /** Writes the next bytes, which must not be modified afterwards. Returns the same as `send`. */
+  /** Writes the next bytes of the response, which must not be modified afterwards. Like `send`, returns false to pause the stream. */
   write(bytes: Uint8Array): boolean;
   /** Reports that a large revision has been sent completely, so the stream's `paused` may have become false. */
   done(): void;
-  /** Ends the stream and closes it, because a response cannot be completed. */
+  /** Aborts and closes the stream. Call it when a response cannot be completed. */
   abort(): void;
 }
 
@@ -86,7 +90,7 @@ export class Outbox {
     else if (!this.#sink.send(message)) this.paused = true;
   }
 
-  /** Whether responses wait for the end of a large revision. */
+  /** Whether any responses are being held back until a large revision has been sent. */
   get isHolding(): boolean {
     return this.#held !== undefined && this.#held.length > 0;
   }
@@ -97,7 +101,10 @@ export class Outbox {
     return this.#pieces;
   }
 
-  /** Holds back other responses until `release`, even between fragments, because etcd's client drops fragments that are interrupted. */
+  /**
+   * Holds back all other responses until `release` is called. They must not be sent even between two fragments, because etcd's
+   * client drops a fragmented response that is interrupted.
+   */
   reserve(): void {
     this.#held = [];
   }
@@ -118,7 +125,7 @@ export class Outbox {
     this.sentBytes += size;
   }
 
-  /** Hands everything written to the sink; afterwards the writer is free for another stream. */
+  /** Passes all buffered responses to the sink. Afterwards, another stream may use the shared writer. */
   emit(): void {
     const count = this.#writer.count;
     if (count === 0) return;

@@ -20,7 +20,7 @@ export interface ResponseParts {
   readonly eventFields: readonly Uint8Array[];
 }
 
-/** Returns the size of a message made of these parts. */
+/** Returns the size in bytes of the WatchResponse that consists of these parts. */
 export function sizeOfResponse({ headerField, idField, fragment, eventFields }: ResponseParts): number {
   let size = headerField.length + idField.length + (fragment ? 2 : 0);
   for (const field of eventFields) size += field.length;
@@ -32,7 +32,7 @@ export function headOfResponse({ headerField, idField, fragment }: Omit<Response
   return Uint8Array.of(...headerField, ...idField, ...(fragment ? [tagFragment, 1] : []));
 }
 
-/** A buffer that responses are written into, and taken from in one piece. */
+/** A buffer that collects encoded watch responses, which are then taken out as one byte array. */
 export class ResponseWriter {
   readonly #slabBytes: number;
   #slab: Uint8Array;
@@ -40,7 +40,7 @@ export class ResponseWriter {
   #at = 0;
   #count = 0;
 
-  /** `slabBytes` is the size of a buffer; a response larger than that gets one of its own. */
+  /** `slabBytes` is the size in bytes of each buffer. A larger response gets a buffer of its own. */
   constructor(slabBytes: number) {
     this.#slabBytes = slabBytes;
     this.#slab = new Uint8Array(slabBytes);
@@ -108,7 +108,7 @@ function put(slab: Uint8Array, at: number, piece: Uint8Array): number {
   return at + length;
 }
 
-/** Yields the messages of a run of frames, as views. */
+/** Yields the message in each of the consecutive gRPC frames in `frames`, without copying. */
 export function* messagesOf(frames: Uint8Array): Generator<Uint8Array> {
   const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
   for (let at = 0; at < frames.length; ) {

@@ -1,6 +1,7 @@
 /**
- * The first pass over a large revision. A gRPC message starts with its length, so the events are measured before they are sent.
- * One scan serves all watchers positioned at the revision, and finds the part that each has to read again.
+ * The first pass over a large revision, which measures its events before they are sent, because a gRPC message starts with its
+ * length. One scan serves all watchers that are at this revision, and finds the part of the revision that each watcher must read
+ * in the second pass.
  */
 import { keyString } from "../../../lib/key-string.ts";
 import type { PlacedEvent } from "../stored-event.ts";
@@ -46,12 +47,12 @@ export class RevisionScan implements PendingScan {
     this.#index.remove(watcher);
   }
 
-  /** Returns a watcher's share once the scan is done; undefined if it gets no event. */
+  /** Returns a watcher's part of the revision, or undefined if the watcher gets no event from it. Call it after the scan is done. */
   shareOf(watcher: Watcher): RevisionShare | undefined {
     return this.#shares.get(watcher);
   }
 
-  /** Measures the next slice; returns the cost in events. */
+  /** Measures the next slice of the revision's events. Returns the cost of that work, in units of one small event. */
   measure(): number {
     let cost = 1;
     for (const event of this.#options.history.eventsFrom(this.#options.revision, this.#nextSub)) {

@@ -1,7 +1,7 @@
 /**
- * The second pass over a large revision: writes a watcher's share in small pieces, with backpressure. Between two slices a sender
- * keeps only its position. The encoded events are in a bounded cache, so stalled clients hold no memory, and equal watchers share the
- * work of reading and encoding.
+ * The second pass over a large revision, which writes a watcher's part of it in small pieces, with backpressure. Between two
+ * slices, a sender keeps only its position. The encoded events are in a bounded cache, so stalled clients hold no memory, and
+ * watchers that want the same events share the work of reading and encoding them.
  */
 import { assert } from "../../../lib/assert.ts";
 import { joined } from "../../../lib/bytes.ts";
@@ -21,7 +21,10 @@ const cacheBytesMax = 8 * 1024 * 1024;
 /** Estimated memory overhead of a cached chunk in bytes, in addition to its content and its key. */
 const chunkOverheadBytes = 256;
 
-/** Consecutive events of a share, encoded. It is empty if the watcher wants none of the events that were read. */
+/**
+ * Consecutive encoded events from one watcher's part of a large revision. `bytes` is empty if the watcher wants none of the events
+ * that were read.
+ */
 interface Chunk {
   readonly bytes: Uint8Array;
   readonly nextSub: number;
@@ -32,14 +35,14 @@ export class EventChunks {
   readonly #history: WatchHistory;
   readonly #cache = new Map<string, Chunk>();
   #cachedBytes = 0;
-  /** The cost of all reading so far, in events. */
+  /** The total cost of all chunks read so far, in units of one small event. */
   cost = 0;
 
   constructor(history: WatchHistory) {
     this.#history = history;
   }
 
-  /** Returns the chunk of a watcher's share that starts at `sub`. A chunk that is read again has the same content. */
+  /** Returns the chunk of a watcher's events that starts at sub revision `sub`. A chunk that is read again has the same content. */
   get(watcher: Watcher, share: RevisionShare, sub: number): Chunk {
     const { position, noPut, noDelete, range } = watcher;
     const key = JSON.stringify([position, sub, share.withPrev, noPut, noDelete, range.start, range.end]);
@@ -86,7 +89,7 @@ function sizeInCache(key: string, { bytes }: Chunk): number {
   return chunkOverheadBytes + key.length + bytes.length;
 }
 
-/** Sends one watcher's share of the revision at its position. */
+/** Sends one watcher its events from the large revision at the watcher's position. */
 export class RevisionSender {
   readonly watcher: Watcher;
   readonly #share: RevisionShare;
@@ -111,7 +114,10 @@ export class RevisionSender {
     return this.#missingBytes === 0 && this.#begunCount === this.#share.responseBytes.length;
   }
 
-  /** Sends until the chunk ends, the sink pauses or a slice is used up; returns the cost in events. */
+  /**
+   * Sends events until the current chunk ends, the sink pauses, or the budget of one slice is used up. Returns the cost of that
+   * work, in units of one small event.
+   */
   send(outbox: Outbox): number {
     const costBefore = this.#chunks.cost;
     const { bytes, nextSub } = this.#chunks.get(this.watcher, this.#share, this.#sub);

@@ -17,7 +17,7 @@ const tagPrevKv = 0x1a;
 
 const noBytes = new Uint8Array(0);
 
-/** One event of one revision, on its way to watchers. */
+/** One event of one revision, which is encoded once and shared by all watchers that receive it. */
 export class SharedEvent {
   readonly revision: number;
   readonly type: EventType;
@@ -34,7 +34,7 @@ export class SharedEvent {
     this.#kv = event.kvRaw;
   }
 
-  /** True when its bytes were dropped: a watcher that still waits for it must read the history. */
+  /** Whether the event's data has been freed. A watcher that still waits for the event must then read it from the history. */
   get evicted(): boolean {
     return this.#evicted;
   }
@@ -44,10 +44,13 @@ export class SharedEvent {
     return this.#kv.length + (this.#prevKv?.length ?? 0);
   }
 
-  /** Fetches the previous value, now: a compaction may remove it later. `floor` is the oldest revision that can be read. */
+  /**
+   * Looks up the event's previous value. It must be called early, because a compaction may remove that value later. `floor` is the
+   * oldest revision that can be read.
+   */
   loadPrev(event: StoredEvent, history: WatchHistory, floor: number): void {
     if (this.#prevKv !== undefined) return;
-    // A key that was created by this event has no previous value, whatever was there before its deletion.
+    // A put that creates a key has no previous value, even if the key existed earlier and was deleted.
     const created = event.type === eventTypes.put && event.createRevision === event.modRevision;
     this.#prevKv = (created ? undefined : history.prevKv(event.key, event.modRevision, floor)) ?? null;
   }
@@ -64,7 +67,7 @@ export class SharedEvent {
     return this.#withPrev;
   }
 
-  /** Returns the length of `field`, without encoding it. */
+  /** Returns the size in bytes of what `field` would return, without encoding the event. */
   fieldBytes(withPrev: boolean): number {
     const size = sizeOfEvent(this.type, this.#kv, withPrev ? (this.#prevKv ?? undefined) : undefined);
     return 1 + sizeOfVarint32(size) + size;
@@ -76,7 +79,7 @@ export class SharedEvent {
     if (this.#prevKv) this.#prevKv = retainable(this.#prevKv);
   }
 
-  /** Drops the bytes, because too many events are waiting. */
+  /** Frees the event's data. Call it when too many events are queued. */
   evict(): void {
     this.#evicted = true;
     this.#kv = noBytes;
@@ -86,7 +89,7 @@ export class SharedEvent {
   }
 }
 
-/** Encodes the field backwards, so that each length is known when it must be written. */
+/** Encodes an event as one `events` field of a WatchResponse. It writes backwards, so that each length is known when it must be written. */
 function encodeField(type: EventType, kv: Uint8Array, prevKv: Uint8Array | undefined): Uint8Array {
   const size = sizeOfEvent(type, kv, prevKv);
   const bytes = new Uint8Array(1 + sizeOfVarint32(size) + size);

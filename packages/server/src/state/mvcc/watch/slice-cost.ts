@@ -1,4 +1,4 @@
-/** The unit in which the catch-up accounts for its work: one small event. */
+/** Estimates the cost of sending history to lagging watchers. One unit of cost is the work for one small event. */
 
 /** The approximate number of events read in one slice. */
 export const sliceEvents = 512;

@@ -18,7 +18,7 @@ test("an event that is buffered for a paused stream is copied out of the shared 
     slab.set(event.kvRaw);
     fixture.hub.notify(written.revision, [{ ...event, kvRaw: slab.subarray(0, event.kvRaw.length) }]);
     fixture.hub.flush();
-    // An event that still referred to the slab would change with it.
+    // Overwrite the slab. If the queued event still referred to it, the client would receive zeros.
     slab.fill(0);
   }
 

@@ -1,13 +1,13 @@
 /**
- * The interface through which watches read the store: the current revision, and past events. The multi-version store implements it.
+ * The interface through which watches read the store: the current revision, and past events. `MvccStore` implements it.
  *
- * A revision is watchable from the compacted one on, that one included: an event at exactly the compacted revision, a
- * deletion too, must still be in the history (etcd-io/etcd#18089, #19179).
+ * A watch can start at the compacted revision itself. An event at exactly that revision, even a deletion, must therefore still be
+ * in the history (etcd-io/etcd#18089, #19179).
  */
 
 import type { PlacedEvent, RevisionEvents } from "../stored-event.ts";
 
-/** The history that the store still has. */
+/** The interface through which watchers read the revisions that the store has not compacted yet. */
 export interface WatchHistory {
   readonly currentRevision: number;
   /** The revision of the last compaction, which is the oldest one that can be watched; 0 or less before the first compaction. */
@@ -22,13 +22,14 @@ export interface WatchHistory {
   /** Returns the events of one revision from position `sub` on. They are read lazily, so iterate immediately. Stopping early is fine. */
   eventsFrom(revision: number, sub: number): Iterable<PlacedEvent>;
   /**
-   * Delays the physical compaction of a revision and all later ones until the returned function is called. The revision must not be
-   * compacted, unless an earlier one is still pinned. A pin does not protect from a snapshot that replaces the store.
+   * Delays the physical compaction of a revision and all later ones until the returned function is called. The revision must not
+   * have been compacted, unless an earlier revision is still pinned. A pin does not protect against a snapshot that replaces the
+   * store.
    */
   pin(revision: number): () => void;
   /**
-   * Returns the encoded mvccpb.KeyValue of a key as it was at `modRevision - 1`; `undefined` when there was none, or that revision is
-   * below `floor`, which is the compacted revision or a pinned one.
+   * Returns the encoded mvccpb.KeyValue of a key at revision `modRevision - 1`. Returns `undefined` if the key did not exist then,
+   * or if that revision is below `floor`, which is the compacted revision or a pinned revision.
    */
   prevKv(key: Uint8Array, modRevision: number, floor: number): Uint8Array | undefined;
 }

@@ -1,12 +1,13 @@
 /**
  * Delivers every event of the store to the watchers of its key.
  *
- * `notify` reports each write revision, in order and without a gap; `flush` sends the accumulated events. An event is
- * matched once, encoded once, and shared. A watcher that cannot receive now queues a few events, then falls behind and
- * reads the history. So do the watchers of a large revision, which is never held in memory.
+ * `notify` must be called for each write revision, in order and without a gap, and `flush` sends the accumulated events. An event
+ * is matched once, encoded once, and shared by its watchers. A watcher whose stream is paused queues a few events, and after that
+ * falls behind and reads the history instead. The watchers of a large revision also read the history, so that such a revision is
+ * never held in memory.
  *
- * Guarantee for each watcher: it gets every event that matches its range and filters from its start revision on, once,
- * in order, and grouped by revision; or else an explicit cancellation with the compacted revision.
+ * Guarantee: each watcher gets every event that matches its range and filters from its start revision on, exactly once, in order,
+ * and grouped by revision. Otherwise, it gets an explicit cancellation with the compacted revision.
  */
 import { assert } from "../../../lib/assert.ts";
 import { keyString } from "../../../lib/key-string.ts";
@@ -59,11 +60,12 @@ export interface WatchHubParts {
 }
 
 const grpcOverheadBytes = 512 * 1024;
-/** Number of queued events above which `notify` flushes them, without waiting for the end of the batch. */
+/** Number of queued events above which `notify` sends them at once, instead of waiting for the end of the apply batch. */
 const flushAtEvents = 16_384;
 /**
- * Limits the fan-out of large events. An event of at least `eventBytesMin` (the default HTTP/2 window) is queued even for a fast
- * client, so at most `bytesMax` of copies are made per revision. The remaining watchers read the revision from the history.
+ * Limits on the fan-out of large events. An event of at least `eventBytesMin` bytes (the default HTTP/2 window) ends up queued
+ * even for a fast client. Therefore at most `bytesMax` bytes of copies of such events are made per revision, and the remaining
+ * watchers read the revision from the history.
  */
 const fanOut = { eventBytesMin: 64 * 1024, bytesMax: 4 * 1024 * 1024 } as const;
 
@@ -144,12 +146,15 @@ export class WatchHub {
     };
   }
 
-  /** Last revision announced by `notify`. */
+  /** The last revision that was passed to `notify`. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Returns the watched ranges with their watcher counts, excluding watchers that are catching up. It is a live view, so read it at once. */
+  /**
+   * Returns the watched ranges with their watcher counts, excluding watchers that are catching up. The result is a live view, so
+   * iterate over it immediately.
+   */
   watched(): Iterable<WatchedRange & { readonly count: number }> {
     return this.#synced.ranges();
   }
@@ -162,8 +167,9 @@ export class WatchHub {
   }
 
   /**
-   * Announces the next write revision, after the store applied it. `events` are all its events, in order. If `span` is set, there are too
-   * many to read now, and the watchers whose range overlaps the span read them from the history.
+   * Notifies the watchers of the next revision, after the store has applied it. `events` are all its events, in order. If `span`
+   * is set, the revision has too many events to read now, and the watchers whose range overlaps the span read them from the
+   * history instead.
    */
   notify(revision: number, events: Iterable<StoredEvent>, span?: KeySpan): void {
     assert(revision === this.#revision + 1, () => `revision ${revision} announced after ${this.#revision}`);
@@ -189,7 +195,7 @@ export class WatchHub {
   }
 
   /**
-   * Reports that a newer snapshot has replaced the store. Every watcher catches up from its position in the new history
+   * Makes every watcher catch up from its position in the new history. Call it after a newer snapshot has replaced the store
    * (etcd-io/etcd#15271).
    */
   restored(): void {
@@ -197,7 +203,7 @@ export class WatchHub {
     assert(this.#history.currentRevision >= before, "a snapshot takes the store back");
     this.#revision = this.#history.currentRevision;
     for (const watcher of [...this.#synced.all()]) {
-      // The response to an earlier watcher may have closed this one's stream.
+      // Sending a response to an earlier watcher in this loop may have closed this watcher's stream.
       if (watcher.state === watcherStates.ended) continue;
       const oldest = watcher.stream.dropPending(watcher);
       this.#synced.remove(watcher);
@@ -210,8 +216,8 @@ export class WatchHub {
   }
 
   /**
-   * Returns up to `groupsMax` watched ranges, and the number of omitted watchers: those of other ranges and lagging
-   * ones.
+   * Returns up to `groupsMax` watched ranges with their watcher counts. `others` is the number of omitted watchers: those of the
+   * remaining ranges, and all lagging watchers.
    */
   watchedAtMost(groupsMax: number): { readonly groups: readonly WatchedKeys[]; readonly others: number } {
     const groups: WatchedKeys[] = [];
@@ -253,7 +259,10 @@ export class WatchHub {
     if (full !== undefined) for (const watcher of full) this.#fallBehind(watcher);
   }
 
-  /** Returns whether an event of the current revision may be buffered for one more watcher, and counts it. */
+  /**
+   * Returns whether an event of the current revision may be buffered for one more watcher. The copy of a large event is counted in
+   * `#fanOutBytes`.
+   */
   #buffers(sizeBytes: number, stream: WatcherStream): boolean {
     if (this.#revisionBytes + sizeBytes > this.#largeBytes) return false;
     if (sizeBytes < fanOut.eventBytesMin || !stream.ready) return true;
@@ -271,16 +280,20 @@ export class WatchHub {
     }
   }
 
-  /** Moves the watchers in `#diverted` to the catch-up. They are not slow, so their history is pinned against compaction. */
+  /**
+   * Moves the watchers in `#diverted` to `CatchUp`, which serves them from the history. They lag because of a large revision, not
+   * a slow client, so their history is pinned against compaction.
+   */
   #streamFromHistory(): void {
     const watchers = [...this.#diverted];
     this.#diverted.clear();
     for (const watcher of watchers) {
       watcher.stream.withdraw(watcher, this.#revision);
-      // Holds back progress responses during the flush.
+      // Marking the watcher as lagging prevents progress notifications during the flush below.
       watcher.stream.lagging.add(watcher);
     }
-    // Flush the earlier revisions of this batch first, because the batch may have compacted them.
+    // First send the events of the earlier revisions in this apply batch. The batch may have compacted them, so they could not be read
+    // from the history.
     this.flush();
     for (const watcher of watchers) {
       if (watcher.state === watcherStates.synced) this.#fallBehind(watcher);
@@ -311,8 +324,8 @@ export class WatchHub {
 }
 
 /**
- * The events that watchers may still be waiting for, oldest first. The queue is bounded in number and bytes, so slow watchers together never
- * hold more memory than this: a watcher whose event was dropped reads the history instead.
+ * A queue of the events that watchers may still be waiting for, oldest first. It is limited in both count and bytes, which bounds
+ * the memory that all slow watchers together can hold. A watcher whose event was evicted from the queue reads the history instead.
  */
 class RecentEvents {
   #events: SharedEvent[] = [];
@@ -340,14 +353,17 @@ class RecentEvents {
     this.#head = 0;
   }
 
-  /** Detaches the events that were added since the last call, so that their real memory use is close to their counted size. */
+  /**
+   * Makes the events that were added since the last call copy their data out of any larger shared buffer, so that their real
+   * memory use is close to their counted size.
+   */
   detach(): void {
     const events = this.#events;
     for (let at = Math.max(this.#head, events.length - this.#newCount); at < events.length; at++) events[at]!.detach();
     this.#newCount = 0;
   }
 
-  /** Drops all events, when no watcher is waiting for them. */
+  /** Drops all events. Call it when no watcher is waiting for them. */
   clear(): void {
     if (this.#events.length === 0) return;
     this.#events = [];

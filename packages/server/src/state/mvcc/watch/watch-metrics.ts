@@ -1,7 +1,7 @@
-/** The watch metrics, by etcd's names. */
+/** Declares the watch metrics, with the same names as in etcd. */
 import type { Counter, Histogram, Metrics } from "../../../ports/index.ts";
 
-/** Values that the hub already maintains, read at scrape time. */
+/** Functions that the watch metrics call at scrape time, to read counts that the hub already maintains. */
 export interface WatchFigures {
   watchers(): number;
   streams(): number;
@@ -10,14 +10,14 @@ export interface WatchFigures {
   pendingEvents(): number;
 }
 
-/** Series that streams count and time themselves. */
+/** The counters and timings that watch streams update directly. */
 export interface WatchMetrics {
   readonly sentEvents: Counter;
   /** The time to send all events that are queued for a stream. */
   readonly sendSeconds: Histogram;
   /** `sendSeconds` divided by the number of events sent. */
   readonly sendSecondsPerEvent: Histogram;
-  /** The time to send the response to a request. */
+  /** The time that it takes to send a response without events, such as "created" or "canceled". */
   readonly controlSeconds: Histogram;
   /** The time to send periodic progress notifications to the watchers of a stream. */
   readonly progressSeconds: Histogram;

@@ -159,7 +159,7 @@ class Run {
     this.store.hub.restored();
   }
 
-  /** Checks that one message is allowed now, in order, and correct. */
+  /** Asserts that a watch response is allowed at this point, arrives in the right order, and has the right content. */
   #check(message: WatchResponse, watches: Map<number, Expected>): void {
     if (message.watchId === -1) {
       for (const watch of watches.values()) this.#checkProgress(watch, message.header!.revision);

@@ -1,8 +1,6 @@
-/**
- * A stream of watches as the API layer sees it. Every response goes to the sink the stream was opened with.
- */
+/** The API layer's interface to a watch stream. Every response goes to the sink that the stream was opened with. */
 
-/** A request to watch; the message `WatchCreateRequest` is one. */
+/** The parameters of a new watch. A `WatchCreateRequest` message satisfies this interface. */
 export interface WatchRequest {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -32,21 +30,24 @@ export const watchRefusals = {
 export interface WatchStream {
   /** Starts a watch, or sends the reason for rejecting it. */
   create(request: WatchRequest): void;
-  /** Sends the reason why the caller rejects a watch, such as a missing permission. It uses no watch ID. */
+  /** Sends a response that rejects a watch for a reason that the caller found, such as a missing permission. No watch ID is allocated. */
   refuse(cancelReason: string): void;
   /** Cancels a watch, confirms that to the client, and drops its queued events. An unknown ID is ignored. */
   cancel(watchId: number): void;
   /**
-   * Sends a progress notification for the whole stream after all earlier events. Several pending requests get one notification.
-   * As in etcd, a watch on a future revision does not delay it, because that watch has missed nothing.
+   * Sends a progress notification for the whole stream, after all earlier events. Several pending requests get one notification.
+   * As in etcd, a watch on a future revision does not delay the notification, because that watch has missed nothing.
    */
   progress(): void;
-  /** Reports that the sink accepts more data. */
+  /** Notifies the stream that its sink can accept more data. */
   writable(): void;
-  /** Ends every watch without a response. */
+  /** Closes the stream and ends all its watches, without sending any response. */
   close(): void;
-  /** True while responses have to wait: read no further requests, or they pile up. Check it after `writable` and `PieceSink.done`. */
+  /**
+   * True while the stream cannot send responses. The caller must then read no further requests, or their responses pile up. Check
+   * it again after `writable` and `PieceSink.done`.
+   */
   readonly paused: boolean;
-  /** Number of watches, ended ones included until they are cancelled. */
+  /** Number of watches on the stream. A watch that has ended still counts until it is cancelled. */
   readonly size: number;
 }

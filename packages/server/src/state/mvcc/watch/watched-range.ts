@@ -1,9 +1,10 @@
 /**
- * The keys that one watch is about: a single one, or an interval. Keys are `keyString`s, so that they can be looked up.
+ * The keys that one watch covers: a single key, or an interval. Keys are represented as `keyString`s, so that they can be used as
+ * map keys.
  */
 import { keyString } from "../../../lib/key-string.ts";
 
-/** The keys from `start` to before `end`. */
+/** The keys of a watch: the half-open interval [`start`, `end`), or only `start` if `end` equals it. */
 export interface WatchedRange {
   readonly start: string;
   /** The first key after the interval: `undefined` for no end, and equal to `start` for a single key. */

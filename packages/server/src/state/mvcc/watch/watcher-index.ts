@@ -1,6 +1,6 @@
 /**
- * Indexes watchers by what they watch: single keys in a map, and intervals in a tree. The cost of an event is thus
- * proportional to its watchers.
+ * Indexes watchers by what they watch: single keys in a map, and intervals in a tree. The cost of matching an event is thus
+ * proportional to the number of watchers that it matches.
  */
 import { assert } from "../../../lib/assert.ts";
 import { IntervalTree } from "./interval-tree.ts";
@@ -12,7 +12,7 @@ export interface WatchedKeys extends WatchedRange {
   readonly count: number;
 }
 
-/** A set of watchers that finds those of a key quickly. */
+/** A set of watchers, indexed so that the watchers of a key can be found quickly. */
 export class WatcherIndex {
   readonly #byKey = new Map<string, Set<Watcher>>();
   readonly #byRange = new IntervalTree<Watcher>();

@@ -1,11 +1,11 @@
 /**
- * One watch of one stream. It is plain state, which the stream, the hub and the catch-up change.
+ * The state of one watch on one stream. It is plain data, which `HubStream`, `WatchHub` and `CatchUp` change.
  *
- * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and
- * reads them from the history. Ended: its position was compacted, and only its ID is still in use.
+ * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and reads them
+ * from the history. Ended: its position was compacted, and only its ID is still in use.
  *
- * Invariant: every event of its range before `position` was delivered or precedes its start, and none from `position`
- * on was delivered, except that a synced watcher's position may lag behind its deliveries.
+ * Invariant: every event in the watcher's range from its start revision up to, but excluding, `position` has been delivered. No
+ * event from `position` on has been delivered, except to a synced watcher, whose `position` may lag behind its deliveries.
  */
 import { sizeOfVarint, writeVarint } from "@etcd-ts/proto";
 import { type EventType, eventTypes } from "../stored-event.ts";
@@ -17,9 +17,9 @@ export const watcherStates = { synced: "synced", lagging: "lagging", ended: "end
 /** One of the values of `watcherStates`. */
 export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
 
-/** The stream of a watcher, as hub and catch-up use it. */
+/** The interface of a watcher's stream that `WatchHub` and `CatchUp` use. */
 export interface WatcherStream {
-  /** Whether events may be written now. */
+  /** Whether events may be written to the stream now. */
   readonly ready: boolean;
   /** Whether the sink accepts more data. Unlike `ready`, it can be true while a large revision is being sent. */
   readonly hasRoom: boolean;
@@ -27,11 +27,17 @@ export interface WatcherStream {
   readonly resumeCount: number;
   /** The watchers of this stream that read from the history. The catch-up maintains this set. */
   readonly lagging: Set<Watcher>;
-  /** Bytes that the catch-up may still send to this stream; negative after it got more than its share. */
+  /**
+   * Number of bytes that `CatchUp` may still send to this stream in the current round. It is negative after the stream has
+   * received more than its fair share.
+   */
   deficitBytes: number;
   /** The sink's `queueReplay`, which schedules a slice of a replay in the queue of long reads; undefined if the sink lacks it. */
   readonly queueReplay: ((slice: () => void) => void) | undefined;
-  /** Returns whether one more event can be queued for a watcher. Unless the stream is paused, it is sent immediately. */
+  /**
+   * Returns whether one more event can be queued for a watcher. A stream that is ready always has room, because it sends its
+   * events right away.
+   */
   hasRoomFor(watcher: Watcher): boolean;
   /** Queues an event for a watcher of this stream; `drain` sends it. */
   enqueue(watcher: Watcher, event: SharedEvent): void;
@@ -43,19 +49,22 @@ export interface WatcherStream {
   drain(): void;
   /** Returns how many bytes of events were written since the last call. */
   takeSentBytes(): number;
-  /** Sends a requested progress response, if nothing is pending before it. */
+  /** Sends the progress notification that the client requested, unless earlier events have yet to be sent. */
   sendRequestedProgress(): void;
   /** The watcher to which a large revision is being sent; nothing else is sent meanwhile. */
   readonly sendingTo: Watcher | undefined;
-  /** Sends the next slice of a watcher's share of a large revision. `onSent` is called after the last. Returns the cost in events. */
+  /**
+   * Sends the next slice of a watcher's part of a large revision, and calls `onSent` after the last slice. Returns the cost of the
+   * work, measured in small events.
+   */
   sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number;
-  /** Gives up the large revision that is being sent, because it was compacted. */
+  /** Stops sending the large revision that is in progress, because that revision has been compacted. */
   abortShare(): void;
   /** Ends a watcher whose start revision is compacted, and notifies the client. Its ID stays in use until it is cancelled. */
   endCompacted(watcher: Watcher): void;
 }
 
-/** Settings of a watcher, as it was requested. */
+/** The settings of a watcher, from the request that created it. */
 export interface WatcherOptions {
   readonly stream: WatcherStream;
   readonly id: number;
@@ -86,9 +95,12 @@ export class Watcher {
   readonly progressNotify: boolean;
   state: WatcherState = watcherStates.synced;
   position: number;
-  /** Events that wait for the stream, oldest first. */
+  /** The events that are queued for sending on the stream, oldest first. */
   pending: SharedEvent[] = [];
-  /** Set while the watcher's position is a large revision: first to the scan that measures the revision, then to the watcher's share. */
+  /**
+   * The progress through a large revision, while the watcher's position is at one. It is first the scan that measures the
+   * revision, and then the watcher's part of the revision that is being sent.
+   */
   large: PendingScan | RevisionShare | undefined = undefined;
   /** Whether the watcher is in its stream's queue of watchers that have events to send. */
   queued = false;
@@ -109,7 +121,10 @@ export class Watcher {
     this.progressNotify = options.progressNotify;
   }
 
-  /** Whether the watcher is reading revisions from before its creation. Unlike lagging, that is a finite amount of work. */
+  /**
+   * Whether the watcher is reading revisions from before its creation. Such a replay is a finite amount of work, unlike catching
+   * up with ongoing writes.
+   */
   get isReplaying(): boolean {
     return this.position <= this.#createdAt && this.large === undefined;
   }
@@ -134,7 +149,7 @@ function encodeIdField(id: number): Uint8Array {
 export interface RevisionShare {
   /** Whether the events include the previous values of their keys. */
   readonly withPrev: boolean;
-  /** The sub revisions of the first and the last event of the share. */
+  /** The sub revisions of the first and the last event that the watcher gets from this revision. */
   readonly firstSub: number;
   lastSub: number;
   eventCount: number;

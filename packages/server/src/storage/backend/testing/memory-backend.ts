@@ -68,7 +68,7 @@ function lending(visit: VisitEntry): VisitEntry {
   };
 }
 
-/** An in-memory backend. Several may use one disk in succession, but never at the same time. */
+/** An in-memory backend. Several backends may use the same `MemoryDisk` in succession, but never at the same time. */
 export class MemoryBackend implements Backend {
   readonly #disk: MemoryDisk;
   readonly #beforeCommit: BeforeCommit | undefined;
@@ -77,7 +77,7 @@ export class MemoryBackend implements Backend {
   readonly #commits = new CommitQueue(() => this.#flush());
   #closed = false;
   #hasCrashed = false;
-  /** The layer of the running commit. */
+  /** The staged writes that the running commit is writing; undefined if no commit is running. */
   #flushing: Layer | undefined;
   #peeked = new Uint8Array(0);
 
@@ -105,7 +105,10 @@ export class MemoryBackend implements Backend {
     return this.#disk.content.get(bucket, key);
   }
 
-  /** Reuses one array for every result, to expose callers that keep a borrowed value. */
+  /**
+   * Returns a copy of the value, and overwrites the copy that the previous call returned. This exposes a caller that keeps a
+   * borrowed value.
+   */
   peek(bucket: Bucket, key: Uint8Array): Uint8Array | undefined {
     this.#peeked.fill(0xee);
     this.#peeked = this.get(bucket, key)?.slice() ?? new Uint8Array(0);

@@ -1,6 +1,7 @@
 /**
- * A naive history for tests: every change in one list, searched linearly. It writes events, compacts, and can replace
- * the store behind a hub. Setting `sliceEvents` below the requested limit tests that callers accept short lists.
+ * A naive `WatchHistory` for tests, which keeps every change in one list and searches it linearly. Tests can write events, compact
+ * it, and simulate a snapshot that replaces the store behind a hub. Set `sliceEvents` below the requested limit to test that
+ * callers accept fewer events than they requested.
  */
 import { KeyValue } from "@etcd-ts/proto";
 import {

@@ -1,6 +1,6 @@
 /**
- * A hub over a naive history, and clients that record their responses in a short decoded form: the header as its
- * revision, without defaults.
+ * A test fixture with a watch hub on top of a naive history. Its clients record their responses in a short decoded form, which
+ * shows the header as its revision and omits fields with default values.
  */
 import assert from "node:assert/strict";
 import { WatchResponse } from "@etcd-ts/proto";
@@ -73,7 +73,7 @@ export class WatchClient implements WatchSink {
     return this.room > 0;
   }
 
-  /** Reports that the sink accepts messages again. */
+  /** Lets the client accept `room` more messages, and notifies the stream that it is writable. */
   resume(room: number): void {
     this.room = room;
     this.stream.writable();
