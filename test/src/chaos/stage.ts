@@ -158,7 +158,7 @@ export class Stage {
   /** Heals the network, and waits until every member serves reads and has had time to reconnect. */
   async settle(): Promise<void> {
     this.arena.heal();
-    await eventually("every member takes writes", async () => {
+    await eventually("every member serves reads", async () => {
       for (const { client } of this.cluster.members) {
         const key = Buffer.from("settled");
         await client.call("KV.Range", { key, limit: 1 }, 1_000);

@@ -109,7 +109,7 @@ test("a POST with an Upgrade: h2c header is served as an ordinary request, inclu
   assert.match(await text(response), /"revision"/);
 });
 
-test("over TLS, --cors admits only its origins, and a shutdown ends streams with an error", async (t) => {
+test("over TLS, only the server's own origin and those of --cors may open a WebSocket, and a shutdown ends a watch with an error", async (t) => {
   const secure = await ServerProcess.start({ ...launch, isSecure: true, flags: ["--cors=https://app.example"] });
   t.after(() => secure.stop());
   const options = { base: `wss://${secure.endpoint}/v3`, rejectUnauthorized: false };

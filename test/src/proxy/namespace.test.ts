@@ -120,14 +120,18 @@ test("a key of 200 kB can be written, read and watched through the proxy", optio
   await tenant.delete(key);
 });
 
-test("the proxy's cache serves repeated reads, but not after the key is overwritten without going through the proxy", options, async () => {
-  const read = async () => (await tenant.get("cached", { serializable: true }))?.value;
-  await direct.put("t1/cached", "1");
-  assert.deepEqual([await read(), await read()], ["1", "1"]);
-  assert.match(await (await fetch(`http://${proxy.endpoint}/proxy/metrics`)).text(), /cache_hits_total 1\n/);
-  await direct.put("t1/cached", "2");
-  assert.equal(await read(), "2");
-});
+test(
+  "the proxy's cache serves repeated reads, but not after the key is overwritten without going through the proxy",
+  options,
+  async () => {
+    const read = async () => (await tenant.get("cached", { serializable: true }))?.value;
+    await direct.put("t1/cached", "1");
+    assert.deepEqual([await read(), await read()], ["1", "1"]);
+    assert.match(await (await fetch(`http://${proxy.endpoint}/proxy/metrics`)).text(), /cache_hits_total 1\n/);
+    await direct.put("t1/cached", "2");
+    assert.equal(await read(), "2");
+  },
+);
 
 test("the proxy responds to lease keep-alives even after the client has half-closed the stream", options, async () => {
   const stream = tenant.stream(Lease.LeaseKeepAlive);
@@ -161,34 +165,38 @@ test("a rate limit is set through the proxy, and its retry delay reaches the cli
 });
 
 // This test enables authentication, so it must come last.
-test("with authentication, the proxy's cache and shared streams enforce each caller's permissions", options, async () => {
-  await direct.call(KV.Put, { key: bytes("t1/forbidden"), lease: 2n });
-  for (const name of ["root", "app"]) {
-    await direct.call(Auth.UserAdd, { name, password: name });
-    await direct.access.addRole(name);
-    await direct.access.grantRole(name, { role: name });
-  }
-  const perm = { permType: 2, key: bytes("t1/cached"), rangeEnd: bytes("") } as const;
-  await direct.call(Auth.RoleGrantPermission, { name: "app", perm });
-  await tenant.get("cached", { serializable: true });
-  await direct.access.enable();
-  await assert.rejects(tenant.get("cached", { serializable: true }), { code: "userEmpty" });
+test(
+  "with authentication, the proxy's cache and shared streams enforce each caller's permissions",
+  options,
+  async () => {
+    await direct.call(KV.Put, { key: bytes("t1/forbidden"), lease: 2n });
+    for (const name of ["root", "app"]) {
+      await direct.call(Auth.UserAdd, { name, password: name });
+      await direct.access.addRole(name);
+      await direct.access.grantRole(name, { role: name });
+    }
+    const perm = { permType: 2, key: bytes("t1/cached"), rangeEnd: bytes("") } as const;
+    await direct.call(Auth.RoleGrantPermission, { name: "app", perm });
+    await tenant.get("cached", { serializable: true });
+    await direct.access.enable();
+    await assert.rejects(tenant.get("cached", { serializable: true }), { code: "userEmpty" });
 
-  using app = tenant.as({ username: "app", password: "app" });
-  assert.equal((await app.get("cached", { serializable: true }))?.value, "2");
-  await app.watch("cached").started();
-  const renewals = [2n, 1n].map((id) => {
-    const stream = app.stream(Lease.LeaseKeepAlive);
-    void stream.send({ id });
-    return stream.next().then(
-      ({ value }) => value?.ttl,
-      (error: { code: string }) => error.code,
-    );
-  });
-  assert.deepEqual(await Promise.all(renewals), ["permissionDenied", 600]);
+    using app = tenant.as({ username: "app", password: "app" });
+    assert.equal((await app.get("cached", { serializable: true }))?.value, "2");
+    await app.watch("cached").started();
+    const renewals = [2n, 1n].map((id) => {
+      const stream = app.stream(Lease.LeaseKeepAlive);
+      void stream.send({ id });
+      return stream.next().then(
+        ({ value }) => value?.ttl,
+        (error: { code: string }) => error.code,
+      );
+    });
+    assert.deepEqual(await Promise.all(renewals), ["permissionDenied", 600]);
 
-  using root = direct.as({ username: "root", password: "root" });
-  await root.access.revokeRole("app", { role: "app" });
-  await assert.rejects(app.get("cached", { serializable: true }), { code: "permissionDenied" });
-  await assert.rejects(app.watch("cached").started(), { code: "permissionDenied" });
-});
+    using root = direct.as({ username: "root", password: "root" });
+    await root.access.revokeRole("app", { role: "app" });
+    await assert.rejects(app.get("cached", { serializable: true }), { code: "permissionDenied" });
+    await assert.rejects(app.watch("cached").started(), { code: "permissionDenied" });
+  },
+);

@@ -13,7 +13,8 @@ const forms = [
 ] as const;
 
 for (const [text, form] of forms)
-  test(`editableText() chooses the form "${form}" for ${JSON.stringify(text)}`, () => assert.equal(editableText(utf8Bytes(text)).form, form));
+  test(`editableText() chooses the form "${form}" for ${JSON.stringify(text)}`, () =>
+    assert.equal(editableText(utf8Bytes(text)).form, form));
 
 test("any value round-trips through a text field", () => {
   const lines = fc.string({ unit: fc.constantFrom("a", "\n", "\r", "\r\n", "é", "\t") }).map(utf8Bytes);

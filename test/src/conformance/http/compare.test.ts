@@ -33,7 +33,7 @@ test("a response matches its recording even if the v2 index starts elsewhere and
   assert.deepEqual(differencesOf(responseAt(100, { ttl: { $ttl: 8 } }), true), []);
 });
 
-test("a change to any field of the body is reported", () => {
+test("a missing or extra body field is reported, and so is a value that the recording does not allow", () => {
   const changes: JsonObject[] = [
     { key: "/<q>/101" },
     { index: 102 },

@@ -37,7 +37,9 @@ test("a WebSocket without a first message is closed after the idle timeout", { t
   await dropped;
 });
 
-test("a WebSocket client that keeps sending but does not read gets backpressure, and is disconnected after the write timeout", { timeout: 20_000 }, async (t) => {
+test("a WebSocket client that keeps sending but does not read gets backpressure, and is disconnected after the write timeout", {
+  timeout: 20_000,
+}, async (t) => {
   const { client, dropped } = await connect(t, { limits: { writeTimeoutMs: 200 } });
 
   client.pause();

@@ -19,7 +19,7 @@ export interface OwnHistory {
 }
 
 /**
- * What a member does when a peer reports its removal. `leave`: the member really was removed. `ignore`: the peer is outdated.
+ * The reaction of a member to a peer that reports its removal. `leave`: the member really was removed. `ignore`: the peer is outdated.
  * `wait`: an operator must choose between two histories.
  */
 export type RemovalVerdict =

@@ -24,7 +24,8 @@ export { IntervalSet } from "./request/interval-set.ts";
 export { rangeResponse } from "./request/range-response.ts";
 export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
-export { bumpedRevisionMax, MvccStore, type RangeResult, type StoreOptions, type StoreParts } from "./store.ts";
+export { bumpedRevisionMax, MvccStore, type RangeResult } from "./store.ts";
+export type { StoreOptions, StoreParts } from "./store-options.ts";
 export {
   type AppliedEvents,
   type EventType,

@@ -13,7 +13,7 @@ import { compareBytes } from "../../lib/bytes.ts";
 import { SampledTimer } from "../../lib/sampled-timer.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import type { Slices } from "../../lib/slices.ts";
-import type { Backend, BackendView, Clock, Histogram, Logger, Metrics } from "../../ports/index.ts";
+import type { BackendView, Histogram } from "../../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
 import { readHistory } from "./history.ts";
 import type { KeyIndex } from "./key-index/key-index.ts";
@@ -33,6 +33,7 @@ import { MetaBucket } from "./records/meta-bucket.ts";
 import { Records } from "./records/records.ts";
 import { type RestoredIndex, restoreIndex, restoreIndexInSlices } from "./restore.ts";
 import { eventsOfRevision } from "./revision-events.ts";
+import type { StoreOptions, StoreParts } from "./store-options.ts";
 import type { AppliedEvents, PlacedEvent, RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
@@ -44,36 +45,6 @@ const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("r
  * last 22 years at 10,000 writes a second.
  */
 export const bumpedRevisionMax = 9e15;
-
-/** The dependencies of the store. The caller keeps ownership of the backend. */
-export interface StoreParts {
-  readonly backend: Backend;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly metrics: Metrics;
-}
-
-/** Settings of the store, each with a default. */
-export interface StoreOptions {
-  /** Size of the cache of recently read or written records. Default 16 MiB. */
-  readonly cacheBytesMax?: number;
-  /** Pause between two batches of a compaction. Default 2 ms. */
-  readonly compactionPauseMs?: number;
-  /** The number of changes that a compaction processes between two pauses. Default 1000. */
-  readonly compactionBatchMax?: number;
-  /**
-   * If true, a compaction is recorded, but does not run until `runDeferredCompaction` is called or the store is next opened. Use
-   * it for stores that serve no requests.
-   */
-  readonly defersCompaction?: boolean;
-  /** Maximum number of keys that a write transaction reads or deletes before it yields to the event loop. Default 2048. */
-  readonly sliceKeys?: number | undefined;
-  /**
-   * The key index for the backend's records, if the caller has already built it. By default, the store builds it by scanning the
-   * records.
-   */
-  readonly restored?: RestoredIndex;
-}
 
 /** The key-values of a range, encoded as they are stored. */
 export interface RangeResult {

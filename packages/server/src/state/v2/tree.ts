@@ -5,8 +5,8 @@
  * `test/src/conformance`.
  *
  * Invariants: a failed change changes nothing; every change has exactly one event, whose index is the tree's index after it; a
- * node is in `#expiring` exactly when it has an expiration; a new node's ID is one more than the greatest in the tree, so a
- * restarted member assigns the same IDs, and all members store the same records.
+ * node is in `#expiring` exactly when it has an expiration; a new node takes the ID of the node that it replaces, or else
+ * one more than the greatest in the tree, so a restarted member assigns the same IDs, and all members store the same records.
  */
 import { assert } from "../../lib/assert.ts";
 import { Chain } from "../../lib/chain.ts";

@@ -3,8 +3,7 @@
  * a B+ tree that counts live keys per subtree, so counting the keys of an interval and finding the n-th key cost O(log n) at the
  * current revision. The newest revision of a key is stored in its leaf, and older ones in the `HistoryPool`.
  *
- * For older versions, the index keeps the main and sub revision but not the create revision and version, which are in the stored
- * record.
+ * For older versions, the index keeps the main and sub revision but not the create revision and version, which are in the record.
  *
  * Invariant: the revisions of a key ascend, and a tombstone is followed by a put or by nothing.
  *
@@ -166,8 +165,7 @@ export class KeyIndex {
     let leaf: Leaf | undefined;
     let bound: Uint8Array | undefined;
     batch.drain((key, state) => {
-      // Consecutive keys usually belong to the same leaf, to which `#path` still leads, so descend the tree only when the key is
-      // beyond it.
+      // Consecutive keys usually belong to the same leaf, to which `#path` still leads, so descend only for a key beyond it.
       if (leaf === undefined || (bound !== undefined && compareBytes(key, bound) >= 0)) {
         leaf = this.#descend(key, new SharedPrefix());
         bound = this.#path.boundAfter();

@@ -102,11 +102,20 @@ describe("catching up", () => {
     const near = store.client();
     far.create("a", { startRevision: 2 });
     near.create("a", { startRevision: 1000 });
-    const before = store.history.reads;
-    let reads = 0;
-    for (; near.take().every((message) => message.events.length === 0); reads++) store.clock.advance(0);
-    assert.ok(reads <= 2);
-    assert.ok(store.history.reads - before < 10_000);
+
+    const readsAtResponse: number[] = [];
+    const send = near.send.bind(near);
+    near.send = (message) => {
+      readsAtResponse.push(store.history.reads);
+      return send(message);
+    };
+    store.clock.advance(0);
+
+    const revisionsOf = (client: typeof far) =>
+      client.take().flatMap(({ events }) => events.map(({ kv }) => kv!.modRevision));
+    assert.deepEqual(revisionsOf(near), [1000, 1001]);
+    assert.deepEqual(revisionsOf(far), upTo(1001));
+    assert.ok(readsAtResponse.at(-1)! <= 10, `the near watcher had to wait for ${readsAtResponse.at(-1)} reads`);
   });
 
   test("a client that reads one message at a time gets every event once and in order", () => {
