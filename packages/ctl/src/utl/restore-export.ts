@@ -6,8 +6,8 @@ import { ProgressLine, readKeyFile } from "../v3/index.ts";
 import type { UtlSession } from "./utl-session.ts";
 
 /**
- * If the file is an export, restores it and returns true. Returns false if the file cannot be opened or is not JSON, so that the
- * caller can read it as a snapshot.
+ * If the file is an export, restores it and returns true. Returns false if the file cannot be opened or does not begin like JSON, so
+ * that the caller can read it as a snapshot.
  */
 export async function restoreIfExport(
   { files, shell, flags }: UtlSession,

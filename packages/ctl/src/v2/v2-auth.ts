@@ -224,7 +224,7 @@ const roleCommands: readonly V2Command[] = [
   permissionCommand("revoke", "revoke path matches for an etcd role"),
 ];
 
-/** The v2 commands that manage users and roles. */
+/** The v2 commands that manage users and roles, and turn authentication on or off. */
 export const v2AuthCommands: readonly V2Command[] = [
   { name: "user", usage: "user add, grant and revoke subcommands", commands: userCommands },
   { name: "role", usage: "role add, grant and revoke subcommands", commands: roleCommands },

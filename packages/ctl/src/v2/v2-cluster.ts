@@ -1,4 +1,4 @@
-/** The `member` and `cluster-health` commands of etcdctl for the v2 API. */
+/** The `member`, `cluster-health` and `backup` commands of etcdctl for the v2 API. */
 import { ExitError, type PageTls } from "../ports/index.ts";
 import { goQuote } from "../text/index.ts";
 import { percentEncode, type V2Client } from "./v2-client.ts";
@@ -158,7 +158,7 @@ const backupCommand: V2Command = {
   },
 };
 
-/** The v2 commands that manage members and check their health. */
+/** The v2 commands that manage members, check their health and back up their data. */
 export const v2ClusterCommands: readonly V2Command[] = [
   backupCommand,
   {

@@ -1,6 +1,6 @@
 /**
  * Parses etcdctl command lines for the v2 API. The flags differ from those of v3 and take one dash or two; global flags
- * precede the command name. Messages and behaviour match Go's `flag` package.
+ * precede the command name. Error messages match those of Go's `flag` package.
  */
 import { type Flag, FlagValues } from "../cli/index.ts";
 import type { V2Session } from "./v2-session.ts";

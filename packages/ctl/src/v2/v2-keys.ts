@@ -1,4 +1,4 @@
-/** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm` and related ones. */
+/** The v2 commands for keys: `get`, `ls`, `set`, `mk`, `mkdir`, `update`, `rm`, `watch` and related ones. */
 import { ExitError } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
 import { parseJson, percentEncode, type V2Client, type V2Request } from "./v2-client.ts";

@@ -1,4 +1,4 @@
-/** `etcdctl auth`, `user` and `role`: authentication and role-based access control. */
+/** `etcdctl auth` and `role`: authentication and role-based access control. */
 import { EtcdError, services } from "@etcd-ts/client";
 import { authpb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";

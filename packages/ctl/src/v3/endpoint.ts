@@ -77,7 +77,7 @@ const healthCommand: Command<Session> = {
   },
 };
 
-/** Sends the same request to every endpoint, and reports on stderr those that did not respond. */
+/** Sends the same request to every endpoint, and reports on stderr those at which it failed. */
 async function callEach<Request, Response>(
   session: Session,
   {

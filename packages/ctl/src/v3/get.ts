@@ -164,7 +164,7 @@ export const getCommand: Command<Session> = {
   },
 };
 
-/** Calls RangeStream, and merges its chunks into one response: the keys of all chunks, and the header and count of the last. */
+/** Calls RangeStream, and merges its chunks into one response: the keys of all chunks, the last header, and the greatest count. */
 async function readStream(
   session: Session,
   request: Partial<RangeRequest>,

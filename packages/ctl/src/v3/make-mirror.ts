@@ -211,7 +211,7 @@ class Mirror {
     return joinBytes([to, key.subarray(from.length)]);
   }
 
-  /** Prints the number of copied keys every 30 seconds. Scripts parse this output. */
+  /** Prints the number of mirrored puts and deletions every 30 seconds. Scripts parse this output. */
   async #report(): Promise<never> {
     for (;;) {
       await this.#session.shell.sleep(reportMs);

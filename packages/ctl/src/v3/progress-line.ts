@@ -1,5 +1,5 @@
 /**
- * A progress line for long operations. Nothing is printed without a terminal, so scripts are not affected.
+ * A progress line for long operations. It is not shown without a terminal, so scripts are not affected.
  */
 import type { Shell } from "../ports/index.ts";
 import { formatBytes } from "../print/index.ts";

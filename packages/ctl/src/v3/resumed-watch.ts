@@ -1,6 +1,6 @@
 /**
  * A watch that survives a lost connection or an expired token. It resumes from the revision after the last event, so that no event is
- * missed or repeated. Only a permanent refusal by the server ends it.
+ * missed or repeated. It ends on a permanent error, such as a compacted revision, or when its signal aborts.
  */
 import { type EtcdClient, EtcdError, type MessageStream, services } from "@etcd-ts/client";
 import {
@@ -49,7 +49,7 @@ export class ResumedWatch implements AsyncIterable<WatchResponse> {
     void this.#stream?.send({ progressRequest: WatchProgressRequest.create() });
   }
 
-  /** Yields every response except the first, which only confirms the watch's creation. The last may be a cancellation. */
+  /** Yields the responses, except those that confirm a creation and cancellations that are retried. The last may be a cancellation. */
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, void> {
     const { signal, shell, onCut } = this.#options;
     const isOver = (): boolean => signal?.aborted === true;

@@ -12,7 +12,7 @@ import { type Cluster, clusterOf, connectTo, type Timeouts } from "./connect.ts"
 import { errorText } from "./error-text.ts";
 import { globalFlags, readEnvironment, variableOf } from "./global-flags.ts";
 
-/** Flags whose values are never shown. */
+/** Flags whose values `--debug` masks. */
 const secrets = new Set(["password", "user", "auth-jwt-token"]);
 
 /** Options of a call, and how the program exits if it fails. */
@@ -62,7 +62,7 @@ export class Session {
     return this.#client;
   }
 
-  /** Returns the cluster that the global flags describe. The user is prompted for a password the first time. */
+  /** Returns the cluster that the global flags describe. The first call prompts for a password if `--user` needs one. */
   cluster(): Promise<Cluster> {
     this.#cluster ??= this.#readCluster();
     return this.#cluster;

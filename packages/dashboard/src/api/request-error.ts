@@ -12,7 +12,7 @@ export type Failure =
   | "off"
   | "refused";
 
-/** A request that failed; `message` is the member's own text. */
+/** A request that failed; `message` is the member's own text, or the browser's error if no response arrived. */
 export class RequestError extends Error {
   override readonly name = "RequestError";
   readonly failure: Failure;

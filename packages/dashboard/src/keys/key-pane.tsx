@@ -16,7 +16,7 @@ import { ValueView } from "./value-view.tsx";
 /** How often to poll the key for changes. */
 const lookMs = 2_000;
 
-/** The key to show. `onCount` is called when the user creates or deletes the key in this pane. */
+/** The key to show. `onCount` is called when the user deletes the key in this pane. */
 export interface KeyPaneOptions {
   readonly space: KeySpace;
   readonly name: ByteString;

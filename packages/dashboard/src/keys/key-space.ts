@@ -12,7 +12,7 @@ export interface Entry {
   readonly version: number | undefined;
   /** The ID of the key's lease, in hexadecimal; undefined without a lease, and always in v2. */
   readonly lease: string | undefined;
-  /** The expiry time on the browser's clock; undefined if the key does not expire. */
+  /** The expiry time on the browser's clock; undefined if the key does not expire, or if the time is unknown. */
   readonly expiresMs: number | undefined;
 }
 

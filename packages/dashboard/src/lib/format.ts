@@ -14,7 +14,7 @@ export function formatCount(count: number | null | undefined): string {
   return count == null ? dash : counts.format(Math.round(count));
 }
 
-/** Formats a size with three significant digits: `1.5 GiB`. */
+/** Formats a size with at most three digits: `1.5 GiB`. */
 export function formatBytes(bytes: number | null | undefined): string {
   if (bytes == null) return dash;
   let amount = bytes;
@@ -32,7 +32,7 @@ export function formatMs(ms: number | null | undefined): string {
   return ms < secondMs ? `${threeDigits(ms)} ms` : formatSpan(ms, "short");
 }
 
-/** Formats a number with three significant digits: `0.42`, `12.5`, `1,250`. */
+/** Formats a number with no decimals from 100 on, one from 10 on, and otherwise two, without trailing zeros: `0.42`, `12.5`, `1,250`. */
 export function threeDigits(value: number): string {
   if (value === 0) return "0";
   const digits = value >= 100 ? 0 : value >= 10 ? 1 : 2;

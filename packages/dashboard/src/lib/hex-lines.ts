@@ -21,7 +21,7 @@ export function hexText(bytes: ByteString): string {
   return lines.map((line) => Array.from(line, hexOf).join(" ")).join("\n");
 }
 
-/** Decodes pairs of hexadecimal digits; undefined for any other text. */
+/** Decodes pairs of hexadecimal digits, ignoring white space; undefined for any other text. */
 export function bytesOfHex(text: string): ByteString | undefined {
   const digits = text.replace(/\s+/g, "");
   if (!/^([0-9a-f]{2})*$/i.test(digits)) return undefined;

@@ -1,6 +1,6 @@
 /**
  * Converts bytes to text that is readable, typeable and unambiguous. Invisible and bidirectional control characters, invalid UTF-8 and
- * the backslash are escaped as in source code: `\n`, `\x00`, `\u{202e}`. Two keys that look the same are therefore equal.
+ * the backslash are escaped as in source code: `\n`, `\x00`, `\u{202e}`. Different keys therefore have different texts.
  */
 import { type ByteString, utf8Bytes, utf8Text } from "./byte-string.ts";
 

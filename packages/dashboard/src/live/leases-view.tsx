@@ -1,4 +1,4 @@
-/** Shows the leases with their remaining TTL and their keys, sorted by expiry. */
+/** Shows the leases with their remaining TTL and their keys. On the leader, they are sorted by expiry. */
 import { useState } from "preact/hooks";
 import { type Lease, Leases } from "../api/index.ts";
 import { placeOfKey } from "../keys/index.ts";
@@ -6,7 +6,7 @@ import { counted, formatCount, formatSpan } from "../lib/format.ts";
 import { Awaited, type Column, Dialog, KeyText, type Place, Table, useApp, useNow, useRequest } from "../ui/index.ts";
 
 const everyMs = 5_000;
-/** The maximum number of leases shown, because each needs its own request. */
+/** The number of leases shown at first, and added by each "Show more". It is small, because each lease needs its own request. */
 const leasesShown = 50;
 const keysShown = 8;
 

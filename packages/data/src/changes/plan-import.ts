@@ -17,7 +17,7 @@ export interface ImportPolicy {
   readonly leased: (typeof leasePolicies)[number];
 }
 
-/** The action that an import takes for one key. `ignore` is for a key that is in the cluster but not in the file. */
+/** The action that an import takes for one key. `ignore` is for a key that only the cluster has, unless the import prunes. */
 export type ImportStep =
   | { readonly kind: "unchanged" | "ignore" }
   | { readonly kind: "skip"; readonly reason: string }

@@ -1,4 +1,4 @@
-/** The changes that one command makes to a cluster's folder. They collect in memory, so a command that fails has written nothing. */
+/** The changes that one command makes to a cluster's folder. They collect in memory, so a rejected command has written nothing. */
 import { shellWord } from "@etcd-ts/server";
 import { type ClusterFolder, ExitError, type Pki, type Shell } from "../../ports/index.ts";
 import { fileErrorText } from "../../text/index.ts";

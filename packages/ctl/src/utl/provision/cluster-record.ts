@@ -51,7 +51,7 @@ export interface User {
 export type Holder = Member | User;
 
 /**
- * A certificate that was issued. It stays in the cluster record until it expires, so that it can still be revoked after a renewal
+ * A certificate that was issued. It stays in the cluster record at least until it expires, so that it can be revoked after a renewal
  * has replaced it.
  */
 export interface Issued {

@@ -1,6 +1,6 @@
 /**
  * `etcdutl cert rotate`: replaces both CAs and all keys. Each run of the command performs one step. Any mix of the files of two
- * consecutive steps works, and a step is written only after probes show that all members use the previous step's files. Members
+ * consecutive steps works, and a step is written only after probes show that all members use the earlier steps' files. Members
  * are therefore never locked out, in whichever order the operator runs the command and copies the files.
  */
 import type { Command } from "../../cli/index.ts";

@@ -71,8 +71,10 @@ function policyOf({ flags }: Session): ImportPolicy {
 }
 
 /**
- * Throws if `--prefix` matches none of the source's keys, or if pruning was requested and is not possible for that prefix. Returns
- * a key that the import has to read.
+ * Throws if `--prefix` matches none of the source's keys, unless the source is a file without keys. Also throws if pruning was
+ * requested and is not possible for that prefix.
+ *
+ * Returns a key that the import has to read.
  */
 async function checkScope(
   source: Source,

@@ -200,7 +200,7 @@ async function write(session: Session, planned: RollbackReport): Promise<void> {
 
 /**
  * Returns the changes, ordered so that those which do not add data come first. As a result, no intermediate step uses more of any
- * quota than the final state does.
+ * quota than both the initial and the final state do.
  */
 function shrinkingFirst(changes: readonly KeyChange[]): KeyChange[] {
   const grows = (change: KeyChange) => Number(growthOf.bytes(change) > 0);

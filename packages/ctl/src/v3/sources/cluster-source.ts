@@ -1,4 +1,4 @@
-/** Implements `Source` for a live cluster. It needs only etcd's Range and LeaseTimeToLive, and read permission for the requested keys. */
+/** Implements `Source` for a live cluster. It needs only Range, LeaseTimeToLive, MemberList (for kine) and permission to read the keys. */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { RangeRequest } from "@etcd-ts/proto";
 import { ExitError, exitCodes } from "../../ports/index.ts";

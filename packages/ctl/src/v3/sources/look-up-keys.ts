@@ -1,4 +1,4 @@
-/** Finds given keys in a source, without reading or needing permission for the keys between them. */
+/** Finds given keys in a source. If the source has an index, it reads few of the keys between them, and needs no permission for those. */
 import { type KeyChange, type KeyRecord, pairKeys } from "@etcd-ts/data";
 import { isDenied } from "./cluster-source.ts";
 import { groupsOf } from "./record-groups.ts";

@@ -116,7 +116,7 @@ async function withFile<Result>(session: Session, name: SourceName, use: Use<Res
   }
 }
 
-/** Returns a hint to append to the error message, if the path looks like a revision or a cluster address. Otherwise returns "". */
+/** Returns a hint for the error message if the path looks like a revision, a cluster address or `FILE@REVISION`, and otherwise "". */
 function namingAdvice(path: string): string {
   if (/^(\d+|now)$/.test(path)) return `; for this cluster, pass @${path}`;
   if (/^[\w.-]+:\d+(@\d+)?$/.test(path)) return "; for another cluster, begin with http:// or https://";
