@@ -1,4 +1,4 @@
-// `npm run lint`: checks formatting and lint rules, types, then the lint rules that need types.
+// `npm run lint`: checks the version numbers, formatting and lint rules, types, then the lint rules that need types.
 import { join } from "node:path";
 import { build, install, root, run } from "./setup.mjs";
 

@@ -23,7 +23,7 @@ export function run(command, args, options = {}) {
   if (done.status !== 0) process.exit(done.status ?? 1);
 }
 
-/** Installs the locked dependencies when they are missing or older than the lock file. */
+/** Installs the locked dependencies when they are missing or differ from the lock file. */
 export function install() {
   const lock = join(root, "package-lock.json");
   const stamp = join(root, "node_modules", ".installed-lock");

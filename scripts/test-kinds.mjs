@@ -21,7 +21,7 @@ const systemImport =
   /^(node:(child_process|cluster|dgram|https?|http2|net|tls)|@etcd-ts\/\w+\/node|.*\/adapters\/(?!memory\/).*)$/;
 
 /**
- * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests or imports an adapter.
+ * Returns the kind of a compiled test file. A test in a package is a unit test unless it tests an adapter or has a `systemImport`.
  * A test that reaches a socket only through the code under test opts out with the comment `// Not a unit test: REASON`.
  * A test whose adapter does no I/O opts in with `// A unit test: REASON`.
  */

@@ -1,6 +1,6 @@
 // Measures the server's CPU time per empty unary call:
 //   node packages/wire/bench/empty-call.mjs [seconds] [--prof] [--timeouts]
-// With --timeouts every call has a deadline of its own, so no two header blocks are alike (the expensive case).
+// With --timeouts every call has a deadline of its own, so the header blocks vary (the expensive case).
 // This process generates the load with `GrpcClient`. The server runs in a child process, which reports its `cpuUsage`.
 import { fork } from "node:child_process";
 import { GrpcClient } from "@etcd-ts/wire";

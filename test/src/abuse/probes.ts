@@ -1,11 +1,11 @@
 /**
- * The probes: invalid calls that have a defined error. Each is sent to etcd-ts and, if it is installed, to Go etcd, and both must
+ * The probes: invalid or extreme calls that have a defined outcome. Each is sent to etcd-ts and to Go etcd, and by default both must
  * return the same gRPC code and message. For a probe with `codeOnly`, the message is not compared: it comes from Go's libraries
  * (protobuf, gRPC), clients do not depend on it, and it changes between releases.
  */
 import { framed, type RawCall } from "./raw-call.ts";
 
-/** One invalid request, sent either as a gRPC `call` or as raw `http` (HTTP/1.1) text. */
+/** One invalid or extreme request, sent either as a gRPC `call` or as raw `http` (HTTP/1.1) text. */
 export interface Probe {
   readonly name: string;
   readonly call?: RawCall;

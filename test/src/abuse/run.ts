@@ -4,7 +4,7 @@
  * after which memory and descriptors must return to their earlier levels.
  *
  * Leaks are judged by the heap in use after a forced garbage collection, because RSS also includes garbage and memory
- * that malloc retains. A server that is not a Node process is judged by RSS, with a margin.
+ * that malloc retains. RSS is checked too, with a wide margin, and is the only measure of memory for another binary (`--exec`).
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";

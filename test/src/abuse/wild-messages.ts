@@ -1,5 +1,5 @@
 /**
- * Generates correctly framed gRPC calls with random content: random protobuf for every method, and extreme values in real fields.
+ * Generates correctly framed gRPC calls with random content: random protobuf for the methods below, and extreme values in real fields.
  * The server only has to survive them; its responses are not checked. Calls that are known to crash etcd 3.4.23 are left out, so
  * that the same attacks can also be run against that release.
  */
@@ -17,7 +17,7 @@ const methods = [
 
 const extremes = [0n, 1n, -1n, 2n ** 31n, 2n ** 53n, 2n ** 63n - 1n, -(2n ** 63n)];
 
-/** Returns a call of a random method with a random message. About half of the messages can be decoded. */
+/** Returns a call of a random method with a random message. A third of the messages are random bytes. */
 export function wildCall(random: SeededRandom): RawCall {
   const path = `/etcdserverpb.${random.pick(methods)}`;
   const isNoise = random.below(3) === 0;

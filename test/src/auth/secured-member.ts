@@ -40,7 +40,7 @@ export interface Listener {
 }
 
 /**
- * A running member on which authentication is still off. It has the v3 users `root`, `alice` and `admin`, and `admin` has the role
+ * A running member on which authentication is still off. It has the v3 users `root`, `admin` and `alice`. The first two have the role
  * root.
  */
 export class SecuredMember {

@@ -1,11 +1,11 @@
-/** A load of puts, deletes and transactions on a cluster, and a model of its keys that is built from watch events. */
+/** A load of puts and of transactions that put or delete, and a model of its keys that is built from watch events. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { EtcdClient, Message, ProcessCluster, SeededRandom } from "../harness/index.ts";
 
 /** An acknowledged write. Times are Unix milliseconds. */
 export interface Acknowledged {
   readonly revision: number;
-  /** The `key=value` that this write put, if it put any. */
+  /** One `key=value` that this write put. */
   readonly pair: string | undefined;
   readonly sentMs: number;
   readonly ackedMs: number;

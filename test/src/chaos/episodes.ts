@@ -98,7 +98,7 @@ async function replaceAll(stage: Stage): Promise<void> {
   }
 }
 
-/** Replaces a member with a new etcd-ts member. */
+/** Replaces a member with a new one, which runs etcd-ts unless `--exec` names another server. */
 export async function replace(stage: Stage, old: ClusterMember): Promise<void> {
   const { client } = stage.cluster.members.find((member) => member !== old)!;
   const next = await stage.cluster.plan(`${old.name}x`);

@@ -1,5 +1,5 @@
 /**
- * Removes responses that are wrong because of known Go etcd bugs from a round's history. These bugs also occur in pure Go
+ * Avoids requests that trigger known Go etcd bugs, and removes wrong responses from a round's history. These bugs also occur in pure Go
  * clusters, so they say nothing about etcd-ts.
  */
 import type { TxnRequest } from "@etcd-ts/proto";

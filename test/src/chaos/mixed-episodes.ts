@@ -1,7 +1,7 @@
 /**
  * Fault episodes for a cluster that mixes etcd-ts with another implementation. A member of each implementation falls behind until
  * it needs a snapshot from the other implementation, leaders are killed, and all members are restarted. Then one member of the
- * other implementation is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat.
+ * other implementation is replaced by an etcd-ts member, so that the majority changes, and the episodes repeat, except the restart.
  */
 import { eventually, type SeededRandom, snapshotsSentBy } from "../harness/index.ts";
 import { type Episode, episodes, replace } from "./episodes.ts";

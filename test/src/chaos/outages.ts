@@ -1,5 +1,5 @@
 /**
- * The limits on write outages. A lost leader is always replaced within two election timeouts: followers notice the loss within one
+ * The limits on write outages. A lost leader should be replaced within two election timeouts: followers notice the loss within one
  * timeout, campaign within another half, and retry soon after a split vote. On two cores with a load of fifteen times their
  * capacity, failover took up to 2.1 timeouts (etcd 3.4: 2.3, and 6.4 with a partitioned leader).
  *

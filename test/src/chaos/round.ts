@@ -1,4 +1,4 @@
-/** One round: bootstraps a cluster, puts it under load, injects every fault once in random order, then checks it. */
+/** One round: bootstraps a cluster, puts it under load, injects the selected faults in the `Cast`'s order, then checks it. */
 import { cpSync, existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -63,7 +63,7 @@ export async function runRound({ arena, seed, only, cast, print }: RoundParts): 
   }
 }
 
-/** Prints the numbers of calls and revisions of a round, and the first of the violations found. */
+/** Prints the numbers of calls and revisions of a round, and up to `complaintsShown` of the violations found. */
 export function printResult({ calls, answered, revisions, complaints }: RoundResult, print: RoundParts["print"]): void {
   print(`${calls} calls, ${answered} answered, ${revisions} revisions`);
   for (const text of complaints.slice(0, complaintsShown)) print(`- ${text.slice(0, complaintLengthMax)}`);
@@ -81,7 +81,7 @@ function judge(stage: Stage, { cast, print }: Pick<RoundParts, "cast" | "print">
 }
 
 /**
- * Saves data for debugging a failed round, and returns its folder: every violation in full, one line per call or watch response,
+ * Saves data for debugging a failed round, and returns its folder: every violation in full, one line per call or observer's response,
  * the tails of the members' logs, and their data directories.
  */
 function saveEvidence({ recorder, cluster }: Stage, complaints: readonly string[]): string {

@@ -105,7 +105,7 @@ function askV2({ endpoint }: Seat, { method, path, form }: V2Question): Promise<
   return fetch(`http://${endpoint}/v2/keys${path}`, { method, ...body, signal: AbortSignal.timeout(timeoutMs) });
 }
 
-/** Returns the value that all members report; undefined if they differ or one does not respond. */
+/** Returns the value that all members report; undefined if they differ. Rejects if one does not respond. */
 async function sameOf(seats: readonly Seat[], tell: (seat: Seat) => Promise<string>): Promise<string | undefined> {
   const [first, ...others] = await Promise.all(seats.map(tell));
   return others.every((one) => one === first) ? first : undefined;

@@ -1,5 +1,5 @@
 /**
- * The handler's view of unary and streaming server calls. Every method may be called at any time, and is a no-op once
+ * The handler's view of unary and streaming server calls. Every method may still be called, as a no-op, once
  * the call has ended.
  */
 import type { PeerInfo } from "../http2/index.ts";
@@ -16,9 +16,9 @@ export interface ServerCall {
   readonly peer: PeerInfo;
   /** The call's deadline on the server's clock, if the client set one. The server ends the call when it expires. */
   readonly deadlineMs: number | undefined;
-  /** True once the client has cancelled, the deadline has expired or the connection is lost. */
+  /** True once the call was ended by the client, its deadline, a lost connection, a limit or a bad message. */
   readonly cancelled: boolean;
-  /** Calls `run` once if the call is cancelled before its response. Replaces any previous listener. */
+  /** Calls `run` once if the call is cancelled before its response is completely sent. Replaces any previous listener. */
   onCancel(run: () => void): void;
 }
 

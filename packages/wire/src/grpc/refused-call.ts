@@ -1,5 +1,5 @@
 /**
- * The stream of a request that is rejected before it reaches a handler, because it is not gRPC, has malformed metadata, or has an
+ * The stream of a request that is rejected before it reaches a handler, for example because it is not gRPC or has an
  * unknown path. The stream only waits for the peer to stop sending.
  */
 import { Http2Stream } from "../http2/index.ts";

@@ -1,6 +1,6 @@
 /**
  * A gRPC server over arbitrary byte streams. Register all methods first, then pass it each accepted connection. Routes
- * are cached per connection, so a method registered later stays unknown to clients that already requested it.
+ * are cached per connection, so a method registered later may stay unknown to clients that already requested it.
  */
 
 import type { HttpService } from "../http/index.ts";

@@ -11,7 +11,7 @@ export function parseTimeout(text: string): number | undefined {
   return Number(digits) * unit;
 }
 
-/** Formats a `grpc-timeout` value in the finest unit that fits eight digits, rounded up. */
+/** Formats a `grpc-timeout` value in the finest unit, from microseconds up, that fits eight digits. It rounds up. */
 export function formatTimeout(timeoutMs: number): string {
   if (timeoutMs <= 0) return "1n";
   for (const unit of ["u", "m", "S", "M"]) {

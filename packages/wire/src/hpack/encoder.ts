@@ -42,7 +42,7 @@ export class HpackEncoder {
     this.generation++;
   }
 
-  /** Appends a header field. If `repeats` is true, the field is added to the dynamic table, so that later occurrences take one octet. */
+  /** Appends a header field. If `repeats` is true, the field is added to the dynamic table, so that later occurrences are an index. */
   field(output: OutputBuffer, field: HeaderField, repeats: boolean): void {
     const index = this.#indexOf(field);
     if (index > 0) {

@@ -4,7 +4,7 @@ import type { Http2Stream } from "./stream.ts";
 
 /**
  * The client or server logic on top of an HTTP/2 connection: it creates the streams and receives the connection's lifecycle
- * events. A server can implement the methods marked "Client" as no-ops, and vice versa.
+ * events. A server can implement the methods marked "Clients only" as no-ops, and vice versa.
  */
 export interface ConnectionRole {
   readonly isServer: boolean;

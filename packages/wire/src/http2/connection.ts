@@ -63,7 +63,7 @@ export class Http2Connection implements ByteListener {
   isBlocked = false;
   /** Whether the connection is closed: nothing more is sent or processed. */
   isClosed = false;
-  /** Whether new streams are disallowed, because either side sent GOAWAY. */
+  /** Whether new streams are disallowed: this end sent its final GOAWAY, or is a client that received one or ran out of stream IDs. */
   isDraining = false;
   #isProcessing = false;
   #isFlushScheduled = false;

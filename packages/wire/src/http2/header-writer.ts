@@ -1,5 +1,5 @@
 /**
- * Writes HEADERS frames. A header block that did not modify the HPACK dynamic table is cached with its frame header, and later
+ * Writes HEADERS frames. `RepeatedHeaders` caches a block that did not modify the HPACK dynamic table, with its frame header, so it is
  * copied instead of encoded again. This applies to the headers and trailers of nearly every response. A block larger than one
  * frame continues in CONTINUATION frames.
  */

@@ -1,6 +1,6 @@
 /**
- * One HTTP/2 stream. Calls subclass it, so that each call is a single object. Subclasses only read the fields, and change them
- * through the connection. Times are integer milliseconds with 0 for none, so that V8 stores them as small integers.
+ * One HTTP/2 stream. Calls subclass it, so that each call is a single object. The connection and the subclass share its
+ * fields. Times are integer milliseconds with 0 for none, so that V8 stores them as small integers.
  */
 import type { HeaderBlock, HpackEncoder } from "../hpack/index.ts";
 import type { OutputBuffer } from "../lib/index.ts";

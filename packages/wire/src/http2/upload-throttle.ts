@@ -5,7 +5,7 @@
  * messages. The throttle uses the windows of the streams instead. When large messages take half of `assemblySizeMax`, it lowers
  * SETTINGS_INITIAL_WINDOW_SIZE, which closes the window of every stream that is in mid-message (RFC 9113, section 6.9.2). It then
  * admits messages in order of arrival, as many as fit into the other half and at least one, and grants more window only to their
- * streams. Small messages never wait. When no message is waiting any more, the setting is restored.
+ * streams. Small messages never wait. The setting is restored once none is waiting and the admitted ones fit in a quarter.
  *
  * With an `UploadPool`, a message also needs a reservation in that pool, and the connection is throttled while a reservation is
  * not yet granted.

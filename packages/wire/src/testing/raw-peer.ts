@@ -109,7 +109,7 @@ export class RawPeer {
     this.frame(FrameType.data, endStream ? 1 : 0, id, payload);
   }
 
-  /** The code and text of the GOAWAY received, or undefined. */
+  /** The code and text of the first GOAWAY received, or undefined. */
   get goAway(): { code: number; debug: string } | undefined {
     const found = this.frames.find((frame) => frame.type === FrameType.goAway);
     if (found === undefined) return undefined;

@@ -23,7 +23,7 @@ export class V2CorruptError extends Error {
   override readonly name = "V2CorruptError";
 }
 
-/** The first byte of a record's key for each kind of record: "n" for a node, and "e" for an event. */
+/** The first byte of a record's key: "n" for a node, and "e" for an event. */
 export const recordTags = { node: 0x6e, event: 0x65 } as const;
 const nodeKeyBytes = 9;
 /** The backend key of the record that holds the v2 index of a restored snapshot. */

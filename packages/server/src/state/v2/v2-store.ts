@@ -1,6 +1,6 @@
 /**
  * The replicated v2 key space of a member: tree, history, watchers and statistics behind one interface. Changes come
- * only from the log (`apply`), so every member has the same tree and history; reads, watches and statistics are local.
+ * from the log (`apply`) or a snapshot, so every member has the same tree and history; reads, watches and statistics are local.
  * Changes are written to the backend in the same commit as the applied index of their entries.
  */
 import type { Request } from "@etcd-ts/proto";
@@ -45,7 +45,7 @@ export class V2Store {
   /** The number of recursive reads since this member started. */
   readonly #recursiveReads = { success: 0, fail: 0 };
   #watchRequests = 0;
-  /** The latest timestamp in an applied entry. It serves as the current time for the TTLs of entries that have no timestamp. */
+  /** The timestamp of the last applied entry that had one. It serves as the current time for the TTLs of entries that have none. */
   #nowNs = 0n;
 
   private constructor(backend: Backend) {
@@ -118,7 +118,7 @@ export class V2Store {
     return this.#watchRequests;
   }
 
-  /** Applies a request of the log. Throws `UnknownV2MethodError` for an unknown method; nothing changes then. */
+  /** Applies a request of the log. Throws `UnknownV2MethodError` for an unknown method; the tree does not change then. */
   apply(request: Request): V2Result {
     if (request.time !== 0n) this.#nowNs = request.time;
     const parts = { tree: this.#tree, stats: this.#stats, nowNs: this.#nowNs, onChange: this.#onChange };
@@ -151,7 +151,7 @@ export class V2Store {
     return this.#tree.peek(path, this.#nowNs);
   }
 
-  /** Returns a watcher that waits for a change, or that already has the first matching event from the history. */
+  /** Returns a watcher, which already has the first match if the history holds one, or a failure if `sinceIndex` is too old. */
   watch(options: WatchOptions): V2Watcher | V2Failure {
     this.#watchRequests++;
     const path = cleanPath(options.path);

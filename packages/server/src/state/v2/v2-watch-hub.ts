@@ -1,7 +1,7 @@
 /**
  * The watchers of the v2 tree, each registered at its path. An event goes to the watchers of every path from the root
  * to its key and, when a directory is removed, to those below it. A non-streaming watcher ends with its first event. A
- * streaming one is ended when it has 100 unread events.
+ * streaming one is ended when an event arrives while it has 100 unread ones.
  */
 import type { V2Event } from "./event.ts";
 import type { WatchRules } from "./event-history.ts";

@@ -1,7 +1,7 @@
 /**
  * Reads etcd's database file as the content of a backend: keys, leases, users and roles, alarms and the cluster version. The
- * member list and the applied log position are left out, because they belong to the cluster that the file came from. Any other
- * content that cannot be imported is an error.
+ * member list and the applied log position are left out, because they belong to the cluster that the file came from. Data in an
+ * unknown bucket is an error.
  */
 import { BoltCorruptionError, type BoltEntry, type BoltFile } from "@etcd-ts/bbolt";
 import { compareBytes } from "../../lib/bytes.ts";

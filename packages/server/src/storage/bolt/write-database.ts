@@ -1,6 +1,6 @@
 /**
  * Writes the backend as etcd's database file, which is also the snapshot format: the same buckets, keys and values.
- * Data specific to this server is left out: the v2 tree and some keys in bucket "meta".
+ * Data specific to this server is left out: the v2 tree, the witness's records and some keys in bucket "meta".
  *
  * Source: the schema packages of etcd 3.5 to 3.7. Releases before 3.6 ignore the storage version.
  */

@@ -1,7 +1,7 @@
 /**
  * Reads committed entries from the segments of a WAL that is in use, in constant memory. An entry counts as committed once the
- * commit index of a later hard state record covers it. Until then, a new leader can overwrite the entry, or replace the whole log
- * with a snapshot.
+ * commit index of a later hard state record, or a local snapshot, covers it. Until then, a new leader can overwrite the entry, or
+ * replace the whole log with a snapshot.
  */
 import { DecodeError, raftpb, walpb } from "@etcd-ts/proto";
 import { type Disk, DiskError, type DiskFile } from "../../ports/index.ts";

@@ -15,7 +15,7 @@ export type RecordType = (typeof recordTypes)[keyof typeof recordTypes];
 
 /**
  * Maximum record size in bytes, which limits how much memory a corrupt frame header can cause to be allocated. etcd 3.4 reads
- * records of up to 10 MiB, and later releases up to the file size. Entries are limited by `--max-request-bytes`, which is far
+ * records of up to 10 MiB, and later releases up to the file size. Entries are limited by `--max-request-bytes`, whose default is far
  * below either limit.
  */
 export const recordBytesMax = 256 * 1024 * 1024;

@@ -17,9 +17,9 @@ export interface SnapshotPoint {
 }
 
 /**
- * Collects the records of a WAL that is being opened for appending. The checksum does not cover the record type, and a
+ * Collects the records of a WAL that is being opened or inspected. The checksum does not cover the record type, and a
  * hard state and an entry each decode as the other. A corrupt type is therefore detected by values that Raft never
- * writes: an unknown entry type or a decreasing term.
+ * writes, such as an unknown entry type or a decreasing term.
  */
 export class LogCollector {
   readonly #start: SnapshotPoint;

@@ -1,11 +1,11 @@
 /**
- * Group commit: all batches appended during an fsync are written together after it, with one write and one fsync.
+ * Group commit: batches appended during an fsync are written together after it, up to `groupBytes`, with one write and one fsync.
  * Batches are acknowledged in the order in which they were appended.
  *
  *     append ─▶ queue ─▶ encoder ─▶ write ─▶ sync ─▶ acknowledge ─▶ (segment full: cut) ─▶ next group
  *
- * A batch without `mustSync` is acknowledged once encoded, and reaches the disk with the next synced batch, or is
- * written earlier if it sets `mustWrite`. A failed write or fsync is permanent: the disk contents are unknown, and a
+ * A batch without `mustSync` needs no fsync to be acknowledged. It reaches the disk with the next synced batch, or is written
+ * earlier if it sets `mustWrite` or the buffer fills. A failed write or fsync is permanent: the disk contents are unknown, and a
  * successful retry proves nothing, because Linux reports the error once and drops the dirty pages. Failing to create a
  * new segment is not fatal: the current one keeps growing, and the cut is retried later.
  */

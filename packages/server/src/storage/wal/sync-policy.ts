@@ -42,14 +42,14 @@ export class SyncPolicy {
     this.#mode = mode;
   }
 
-  /** The moving average of the latency of direct fsyncs, for tests and logs. */
+  /** The moving average of the latency of direct fsyncs. */
   get averageMs(): number {
     return this.#averageMs;
   }
 
   /**
-   * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of main-thread fsyncs so
-   * far in this event loop turn.
+   * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of groups that the writer
+   * has completed since it began draining its queue.
    */
   choosesDirect(bytes: number, run: number): boolean {
     if (this.#mode !== "adaptive") return this.#mode === "direct";

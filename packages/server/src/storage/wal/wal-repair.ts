@@ -1,7 +1,7 @@
 /**
  * Prepares the last segment for appending: everything after its last complete record is truncated and zeroed, because
  * readers take the first zero header as the end. A segment with a torn record is first copied to a `.broken` file. Only
- * unsynced data may be truncated: a WAL that ends before its sync mark is rejected.
+ * unsynced data may be truncated: a WAL that ends before its sync mark is rejected, unless `acceptsLostEnd` is set.
  */
 import { type Disk, DiskError, type DiskFile, type Logger } from "../../ports/index.ts";
 import type { SegmentEnd } from "./record-reader.ts";

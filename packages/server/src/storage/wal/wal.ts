@@ -1,9 +1,9 @@
 /**
  * The write-ahead log (WAL): Raft's durable state (entries, hard state, snapshot records) in etcd's format, in segments
- * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks every segment, so it and
+ * of 64 MB. README.md in this directory shows the layout. A `Wal` owns its directory and locks the segments in use, so it and
  * upstream etcd each refuse to open a WAL that the other is using.
  *
- * An acknowledged `mustSync` batch is durable. After any failed write or fsync every append fails with
+ * An acknowledged `mustSync` batch is durable. After a failed write or fsync of the current segment every append fails with
  * `WalFailedError`. The member must then stop, and recovers from whatever is on disk at its next start.
  */
 import type { raftpb, walpb } from "@etcd-ts/proto";
