@@ -1,5 +1,5 @@
 /**
- * Fills each server with 1,000,000 keys, then measures its memory, count-only ranges, paginated ranges and restart time. Each
+ * Fills each server with `effort.bigStoreKeys` keys, then measures its memory, count-only ranges, paginated ranges and restart time. Each
  * server is measured alone, ours first, so that they do not compete for memory.
  */
 import { rmSync } from "node:fs";

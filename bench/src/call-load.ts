@@ -9,7 +9,7 @@ import { type Call, keyOf, putRequest, valueOfSize } from "./requests.ts";
 /** The step between the keys that `fillKeys` puts. It is coprime to every power of ten, so each key is put once, in scattered order. */
 const keyStride = 611_953;
 
-/** Keeps `clients` calls in flight until the returned function is called. */
+/** Runs `clients` clients until the returned function is called. `perSecond` caps their total rate. A client stops if a call fails. */
 export function startCalls(
   connections: readonly LoadClient[],
   options: { clients: number; next: () => Call; meter: Meter; perSecond?: number | undefined },

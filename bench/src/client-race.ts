@@ -1,6 +1,6 @@
 /**
  * Compares etcd client libraries by the CPU time that one call costs the calling process. Each client runs in its own
- * process against one server, with a fixed number of concurrent calls. The first second is not counted.
+ * process against one server, with a fixed number of concurrent calls. The first second of each load is not counted.
  */
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";

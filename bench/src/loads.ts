@@ -3,7 +3,7 @@
  * a load of an existing kind takes one row. Keys are drawn from 1,000,000 unless a load says otherwise.
  */
 
-/** The kinds of load that consist of unary gRPC calls. */
+/** The kinds of load that make unary gRPC calls. For `watch`, these are the puts that cause the events. */
 export type CallKind = "put" | "get" | "range" | "mixed" | "txn" | "count" | "page" | "watch";
 /** A load on the v2 API over HTTP/1.1. */
 export type V2Kind = "v2-set" | "v2-get" | "v2-watch";

@@ -99,7 +99,7 @@ async function measureWarm(load: Load, measuring: Measuring): Promise<Rounds> {
   return rounds;
 }
 
-/** Measures servers without a warm-up, and restarts them for each round. */
+/** Measures servers without a warm-up, on a fresh cluster for each round. */
 async function measureCold(load: Load, measuring: Measuring): Promise<Rounds> {
   const { binaries, effort } = measuring;
   const rounds: Rounds = { ours: [], etcd: [] };

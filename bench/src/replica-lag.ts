@@ -1,7 +1,7 @@
 /**
  * `node bench/dist/replica-lag.js [--rate 5000] [--seconds 20] [--members 1]`: how long a put takes from its acknowledgement by the
  * primary until a replica serves it, with a folder archive and default settings. `--members` is the size of the replica cluster.
- * The exit code is 1 if the lag exceeds 3 s or the rate is not reached.
+ * The exit code is 1 if the lag exceeds 3 s, a put fails, or less than 98 % of the rate is reached.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

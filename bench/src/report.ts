@@ -11,7 +11,7 @@ export interface Row {
   readonly ours: Figures;
   readonly etcd: Figures;
   readonly ratio: Figures;
-  /** The servers for which the load generator saturated a CPU core in the median round. These servers may be faster than reported. */
+  /** The servers for which the load generator used over 0.9 cores in the median round. These servers may be faster than reported. */
   readonly generatorBound: readonly string[];
 }
 

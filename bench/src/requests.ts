@@ -1,6 +1,6 @@
 /**
- * Encoded requests for the closed-loop loads. The generator shares two cores with the server, so constant parts are
- * encoded once, and the rest goes through the generated codecs.
+ * Encoded requests for the closed-loop loads. The generator shares the machine with the server, so a load's value is
+ * allocated only once. Each request is encoded with the generated codecs.
  */
 import {
   Compare,

@@ -7,7 +7,7 @@ import type { DayRun } from "./day-run.ts";
 import { warmUpSeconds } from "./paced-calls.ts";
 
 type Runs = Record<Side, readonly DayRun[]>;
-/** The name of a row, and a function that reads the row's figure from one run. A row is left out if no run has the figure. */
+/** The name of a row, and a function that reads the row's figure from one run. A row is left out unless both servers have the figure. */
 type Figure = readonly [name: string, read: (run: DayRun) => number | undefined];
 
 const counts: readonly (readonly [name: string, field: keyof Costs])[] = [

@@ -42,7 +42,7 @@ export async function walBytes(postgres: PostgresProcess): Promise<number> {
   return Number(row!["bytes"]);
 }
 
-/** Returns three counts for a database: the statements run so far, the rows that they returned, and the open client connections. */
+/** Returns three counts for a database: the statements run so far, the rows they returned or changed, and open client connections. */
 export async function statementCounts(postgres: PostgresProcess, database: string) {
   const [row] = await postgres.query<{ statements: string; rows: string; connections: string }>(
     `SELECT sum(calls) AS statements, sum(rows) AS rows, (SELECT count(*) FROM pg_stat_activity WHERE datname = '${database}' AND backend_type = 'client backend') AS connections

@@ -24,7 +24,7 @@ export function journalServers(binary: string, flags: readonly string[] = []): S
   return (url) => startJournalServer({ binary, url, startTimeoutMs, flags: [quota, ...flags] });
 }
 
-/** Returns a function that starts kine, with its default settings except that it keeps its connections to the database open. */
+/** Returns a function that starts kine. Unlike by default, it serves no metrics and keeps up to 100 idle database connections open. */
 export function kineServers(binary: string): StartServer {
   return async (url) => {
     const endpoint = `127.0.0.1:${(await freePorts(1))[0]}`;

@@ -151,7 +151,7 @@ function watchGrpc(client: LoadClient, { startRevision, events }: Phase): Promis
 
 /**
  * Like `watchGrpc`, but watches through the JSON gateway. It counts events by searching for `kv` properties, to avoid parsing a
- * very long line.
+ * very long line. Resolves with 0 if the stream ends early.
  */
 async function watchJson(endpoint: string, { startRevision, events }: Phase): Promise<number> {
   const keys = { key: watched.key.toString("base64"), range_end: watched.rangeEnd.toString("base64") };

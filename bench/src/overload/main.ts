@@ -9,7 +9,7 @@ const mebibyte = 1024 * 1024;
 const noisyOptions = ["etcd", "only", "megabytes", "value-bytes", "seconds", "connections", "watches", "limit-mib"];
 const containerOptions = ["exec", "limit-mib", "keys", "value-bytes", "watchers", "bursts"];
 
-/** Runs a benchmark, and resolves with the exit code: 1 if etcd-ts missed a target or a run was not possible. */
+/** Runs a benchmark, and resolves with the exit code: 1 if a run of etcd-ts missed a target or was not possible. */
 export async function main([name, ...args]: readonly string[], binary: string): Promise<number> {
   if (name === "noisy") return (await noisy(parseOptions(args, noisyOptions), binary)) ? 0 : 1;
   if (name === "container") return (await container(parseOptions(args, containerOptions), binary)) ? 0 : 1;

@@ -1,4 +1,4 @@
-/** `npm run bench -- store`: fills one server with a large store and measures its maintenance. See README.md in this folder. */
+/** `npm run bench -- store`: fills a cluster with a large store and measures its maintenance. See README.md in this folder. */
 import { tmpdir } from "node:os";
 import { numberOption, parseOptions, textOption } from "@etcd-ts/test";
 import { startLargeStore } from "./large-store.ts";

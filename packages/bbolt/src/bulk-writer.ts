@@ -56,7 +56,7 @@ export class BulkWriter {
     this.#bucket = { name: name.slice(), tree: new TreeWriter(this.#output, this.#pageSizeBytes) };
   }
 
-  /** Adds a key to the bucket, copying both arrays. Throws unless it sorts after all earlier keys. */
+  /** Adds a key to the bucket, copying both arrays. Throws unless it sorts after the bucket's earlier keys. */
   put(key: Uint8Array, value: Uint8Array): void {
     if (this.#bucket === undefined) throw new Error("a key outside any bucket");
     this.#bucket.tree.add({ key, value, flags: 0 });

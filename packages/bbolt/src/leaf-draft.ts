@@ -13,7 +13,7 @@ export interface LeafItem {
 
 /**
  * The maximum size in bytes to which a leaf grows by adding overflow pages. A leaf keeps growing while more than a sixteenth of it
- * would be padding.
+ * (an eighth, if it is a single page) would be padding.
  */
 const leafBytesMax = 64 * 1024;
 
@@ -75,7 +75,7 @@ export class LeafDraft {
     );
   }
 
-  /** Returns a copy of the leaf's first key. */
+  /** Returns a copy of the leaf's first key. If the leaf tracks only sizes, only the result's length is meaningful. */
   firstKey(): Uint8Array {
     return this.#data.slice(0, this.#head.getUint32(pageHeadBytes + 8, true));
   }

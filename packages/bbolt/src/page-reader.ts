@@ -1,6 +1,6 @@
 /**
  * Reads the pages of a file. A run of adjacent pages is read in one call, and the next run is prefetched while the caller
- * processes the current one. Memory use is limited to two runs, or to one page with its overflow.
+ * processes the current one. Each call of `pages` holds at most two runs, plus one page with its overflow.
  */
 import { BoltCorruptionError } from "./bolt-corruption-error.ts";
 import { Page } from "./page.ts";

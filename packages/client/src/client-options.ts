@@ -31,7 +31,7 @@ export interface EtcdClientOptions {
   /** How long a call without `timeoutMs` is retried while no member is available. Default: 10 s. */
   readonly retryTimeoutMs?: number;
   /**
-   * Idle time after which a connection with open calls is pinged. Default: 10 s; 0 disables pings. Members reject
+   * Idle time after which a connection with open calls is pinged. Default: 10 s; 0 disables pings. By default, members reject
    * intervals under 5 s.
    */
   readonly keepaliveIntervalMs?: number;

@@ -3,7 +3,7 @@ import { ExitError, exitCodes, type Shell } from "./ports/index.ts";
 import { runEtcdctlV2 } from "./v2/index.ts";
 import { runEtcdctl as runV3 } from "./v3/index.ts";
 
-/** Runs one command line and returns its exit code. Rejects with an ExitError on failure. */
+/** Runs one command line and returns its exit code. A failure throws, or rejects with, an ExitError. */
 export function runEtcdctl(shell: Shell): Promise<number> {
   const version = shell.env["ETCDCTL_API"] ?? "";
   if (version === "" || version === "3") return runV3(shell);

@@ -32,7 +32,7 @@ export function isBytes(value: unknown): value is Uint8Array {
   return ArrayBuffer.isView(value) && (value as Uint8Array)[Symbol.toStringTag] === "Uint8Array";
 }
 
-/** Whether a value is an object with named properties, and not an array, collection, binary data or promise. */
+/** Whether a value is an object with named properties, and not an iterable (such as an array, Map or Uint8Array) or a promise. */
 export function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === "object" && value !== null && !(Symbol.iterator in value) && !isThenable(value);
 }

@@ -19,7 +19,7 @@ export function unusedOptions(options: unknown, { call, uses }: Usage): string[]
     .map((name) => `${call} ignores ${name}: it accepts only ${uses.join(", ")}`);
 }
 
-/** Passes each distinct warning of a client to a listener, once. */
+/** Passes each distinct warning of a client to a listener, once. After `rememberedMax` distinct warnings, they may repeat. */
 export class Warnings {
   readonly #listener: (message: string) => void;
   readonly #wantsNotices: boolean;

@@ -66,7 +66,7 @@ export async function parseValue<Output>(
   throw new InvalidValueError(key, issues);
 }
 
-/** Returns a value as JSON. Throws a TypeError for undefined or a promise, and a RangeError for NaN or an infinity. */
+/** Returns a value as JSON. Throws a TypeError for undefined, a Promise, a Map or a Set, and a RangeError for NaN or an infinity. */
 export function stringifyValue(value: unknown): string {
   const json: string | undefined = JSON.stringify(value, (_name, item: unknown) => {
     // JSON.stringify would silently turn a non-finite number into null, and a Promise, Map or Set into {}.

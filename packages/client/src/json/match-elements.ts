@@ -38,7 +38,10 @@ export function matchElements(
   return matches.map((match) => (match?.isGuess === true && edited.has(match.origin) ? undefined : match));
 }
 
-/** Returns the old element for each new one: the identical object, else an equal element at the same index, else any equal element. */
+/**
+ * Returns the old element for each new one: the identical object, else an equal element at the same index, else any equal element,
+ * unless that equality may be chance. An element without a match gets undefined.
+ */
 function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): (Snapshot | undefined)[] {
   const objects = new Map(before.filter(({ kind }) => kind !== "scalar").map((element) => [element.value, element]));
   const origins = after.map(({ value }) => objects.get(value));
@@ -65,7 +68,7 @@ function findUncopied(before: readonly Snapshot[], after: readonly Snapshot[]): 
 
 /**
  * Finds the old array element that `element` is an edited copy of. The match is certain for the old element at the same index, if
- * the two share a field and no other candidate is more similar. Any other match is a guess.
+ * the two share a field and no other candidate is more similar (or as similar, if the array has shrunk). Any other match is a guess.
  */
 function matchCopy(
   element: Snapshot,

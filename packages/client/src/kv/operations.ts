@@ -160,7 +160,7 @@ export const optionNames = {
   delete: checkDeleteFields.names,
 };
 
-/** Checks the options of a delete. Throws for a limit or a revision filter: etcd has none for deletes, and would delete too much. */
+/** Checks the options of a delete. Throws for a revision filter or a limit on a range: etcd has neither, and would delete too much. */
 function checkDeleteOptions(target: KeyTarget, options: DeleteOptions): DeleteOptions {
   const narrowing = isRecord(target) ? ["limit", ...revisionFilters] : revisionFilters;
   const name = firstSet(options, narrowing) ?? firstSet(target, narrowing);

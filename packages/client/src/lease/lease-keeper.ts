@@ -1,7 +1,7 @@
 /**
  * Keeps the leases of a client alive: one renewal every third of the TTL, all on one stream. If a member does not respond within a
  * sixth of the TTL, the client fails over to the next member. A lease counts as lost when its TTL has passed on the local clock
- * since the last acknowledged renewal was sent. The client therefore never notices the loss later than the cluster expires the
+ * since the last acknowledged renewal was sent. That moment is never later than the one at which the cluster expires the
  * lease.
  *
  * A member ends the whole stream when it rejects one renewal. The rejected lease then gets its own stream until it is renewed

@@ -43,7 +43,7 @@ export interface MirrorOptions {
   readonly signal?: AbortSignal | undefined;
   /** Timeout of each request that loads a page. */
   readonly timeoutMs?: number | undefined;
-  /** Called with each invalid value, each failed reload, and the error that ends the mirror. */
+  /** Called with each invalid value, each failed reload (unless a compaction or restore interrupted it), and a fatal error. */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
@@ -58,7 +58,7 @@ export interface MirrorChange<Item> {
   readonly key: string;
   /** The entry after the change; undefined if the key was deleted or its value became invalid. */
   readonly entry: Item | undefined;
-  /** The entry before the change; undefined if the key is new. */
+  /** The entry before the change; undefined if the key is new, or was left out because its value was invalid. */
   readonly previous: Item | undefined;
 }
 

@@ -1,6 +1,6 @@
 /** Exponential backoff with jitter, for streams that are reopened. */
 
-/** Returns growing delays: none for the first retry, then from `minMs` up to `maxMs`. */
+/** Returns growing delays: none for the first retry, then from `minMs` up to `maxMs`, each with a jitter of ±25 %. */
 export class Backoff {
   readonly #random: () => number;
   readonly #minMs: number;

@@ -17,7 +17,7 @@ export interface EtcdErrorOptions {
   readonly retryAfterMs?: number | undefined;
 }
 
-/** The error of a failed call, watch, lease or lock. Test `code` to handle it; `message` is etcd's own error text. */
+/** The error of a failed call, watch, lease or lock. Test `code` to handle it; if a member sent it, `message` is etcd's own text. */
 export class EtcdError extends Error {
   override readonly name = "EtcdError";
   readonly code: ErrorCode;

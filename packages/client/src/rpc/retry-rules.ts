@@ -1,5 +1,5 @@
 /**
- * The retry policy, which follows etcd's Go client. A failed call is retried if no member processed it, or if it is
+ * The retry policy, which follows etcd's Go client. A failed call is retried only if no member processed it, or if it is
  * read-only or idempotent and the member was unavailable. Any other retry could apply a request twice.
  */
 import { grpcCodes, methodRulesOf } from "@etcd-ts/proto";

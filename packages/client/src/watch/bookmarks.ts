@@ -7,7 +7,7 @@
 import { services } from "@etcd-ts/proto";
 import type { Caller } from "../rpc/index.ts";
 
-/** Interval of progress requests, well below the shortest retention of automatic compaction. */
+/** Interval of progress requests, well below the usual retention of automatic compaction. */
 const intervalMs = 60_000;
 const statusTimeoutMs = 5_000;
 

@@ -5,7 +5,7 @@ import type { EtcdError, HistoryPoint } from "../rpc/index.ts";
 
 /** Callbacks of one watch. `onEnd` is called at most once, and last. */
 export interface WatchListener {
-  /** Called when the watch is established. It will report every change after `revision`. */
+  /** Called each time the watch is established or resumed. It will report every change after `revision`. */
   onStart(revision: number): void;
   /** Delivers the events of one or more complete revisions, in order. */
   onEvents(events: readonly Event[], revision: number): void;
@@ -20,7 +20,7 @@ export interface WatchListener {
 export class Subscription {
   readonly request: WatchCreateRequest;
   readonly listener: WatchListener;
-  /** The first revision that was not reported yet; 0 until the watch is established for the first time. */
+  /** The first revision that was not reported yet. Without a start revision, it is 0 until the watch is first established. */
   nextRevision: number;
   /** The watch's id on the current stream; undefined while it is not established there. */
   watchId: number | undefined;

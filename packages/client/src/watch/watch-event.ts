@@ -7,7 +7,7 @@ export class WatchEvent extends Inspectable {
   readonly type: "put" | "delete";
   /** The entry after the change. For a deletion, only the key and `modRevision` are set. */
   readonly entry: Entry;
-  /** The entry before the change, if `wantsPrevious` was set and that revision is not compacted. */
+  /** The entry before the change, if `wantsPrevious` was set, the key existed, and that revision is not compacted. */
   readonly previous: Entry | undefined;
 
   /** @internal */

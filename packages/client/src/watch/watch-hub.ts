@@ -31,7 +31,7 @@ const oldRevisionRetriesMax = 4;
 export class WatchHub {
   readonly #caller: Caller;
   readonly #backoff: Backoff;
-  /** Map from each watch to the number of times that it was refused with `authOldRevision`. */
+  /** Map from each watch to the number of times that it was refused with `authOldRevision`. Only clients without a password count. */
   readonly #subscriptions = new Map<Subscription, number>();
   /** Watches that are not on a stream. They are added to one when the backoff timer fires. */
   readonly #waiting = new Set<Subscription>();
@@ -52,7 +52,7 @@ export class WatchHub {
     });
   }
 
-  /** Establishes a watch, and re-establishes it after every failure, until it ends or is removed. Throws if the client is closed. */
+  /** Establishes a watch, and resumes it after recoverable failures until it ends or is removed. Throws if the client is closed. */
   add(subscription: Subscription): void {
     if (this.#subscriptions.has(subscription)) return;
     // Associate an explicit start revision with the cluster that the client saw last, because the revision usually comes from the

@@ -1,5 +1,5 @@
 /**
- * The shell completion scripts. Each queries the program through its hidden command `__complete`, so an installed
+ * The shell completion scripts. Each queries the program through the hidden command `__complete` or `__completeNoDesc`, so an installed
  * script never becomes outdated.
  */
 

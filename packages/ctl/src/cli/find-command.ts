@@ -23,7 +23,7 @@ export function findCommand<Context>(root: Command<Context>, words: readonly str
   }
 }
 
-/** Returns the subcommand with the given name, or else the only subcommand whose name starts with `name`. */
+/** Returns the subcommand with this name, or else the only one that `name` abbreviates. Hidden and `isWhole` ones need full names. */
 export function commandNamed<Context>(parent: Command<Context>, name: string): Command<Context> | undefined {
   const commands = parent.commands ?? [];
   const exact = commands.find((command) => nameOf(command) === name);
@@ -32,8 +32,8 @@ export function commandNamed<Context>(parent: Command<Context>, name: string): C
 }
 
 /**
- * Returns the index of the first word that is neither a flag nor a flag's value, or -1. While the command is being looked up, only
- * the root command has a help flag.
+ * Returns the index of the first word that is neither a flag nor a flag's value, or -1 if none precedes `--`.
+ * While the command is being looked up, only the root command has a help flag.
  */
 export function firstArgument<Context>(path: CommandPath<Context>, words: readonly string[]): number {
   const flags = [...flagsOf(path), ...(path.length === 1 ? [helpFlag(path)] : [])];

@@ -1,5 +1,5 @@
 /**
- * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request. All
+ * Runs one command line and returns its exit code: finds the command, parses its flags, and shows help on request. Generic
  * usage errors are reported here, in cobra's wording.
  */
 import { goQuote } from "../text/index.ts";

@@ -61,7 +61,7 @@ export interface VerifiedTimeline {
   readonly compactRevision: number;
 }
 
-/** Reads backup archives. When a method fails, it rejects with an error whose message is meant for the user. */
+/** Reads and manages backup archives. When a method fails, it rejects with an error whose message is meant for the user. */
 export interface Archives {
   /** Returns whether an argument names an archive, as opposed to a file. */
   isUrl(text: string): boolean;

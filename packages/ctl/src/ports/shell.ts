@@ -1,6 +1,6 @@
 /**
- * A command's access to its environment: arguments, input and output, child processes and files. Commands use nothing
- * else, so tests can run them in memory.
+ * A command's access to its environment: arguments, input and output, child processes and files. Commands use only
+ * this folder's interfaces, so tests can run them in memory.
  */
 import type { ClientPorts, Transport } from "@etcd-ts/client";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
@@ -64,7 +64,7 @@ export interface Shell {
   run(command: readonly string[], env: Readonly<Record<string, string>>, stop?: AbortSignal): Promise<Ending>;
   /** The version of etcd-ts, if it is known. */
   readonly ownVersion?: string | undefined;
-  /** Returns the path of the named etcd-ts program, which is in the same directory as the running one. */
+  /** Returns the path of the named etcd-ts program, which is installed together with the running one. */
   besides(program: string): string;
   /** Flushes the output, then exits the process immediately. */
   end(exitCode: number): void;
@@ -105,7 +105,7 @@ export interface PageRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** Timeout for the first line of the response; 0 or absent means none. */
+  /** Timeout for the headers of the response; 0 or absent means none. */
   readonly timeoutMs?: number;
   readonly tls?: PageTls;
 }

@@ -1,5 +1,5 @@
 /**
- * Formats etcdctl's output for responses about members and their endpoints.
+ * Formats etcdctl's output for responses about members, their endpoints, alarms and downgrades.
  */
 import {
   type AlarmResponse,

@@ -1,6 +1,6 @@
 /**
- * Output formats of lease responses. The JSON format puts the header's fields at the same level as the lease's, and each response
- * uses different field names.
+ * Output formats of lease responses. Except for a revocation, the JSON format puts the header's fields at the same level as the
+ * lease's, and the field names differ between responses.
  */
 import {
   type LeaseGrantResponse,

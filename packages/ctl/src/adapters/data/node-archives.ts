@@ -1,4 +1,4 @@
-/** Reads backup archives from folders and S3 buckets, using the server's own code. */
+/** Reads and manages backup archives in folders and S3 buckets, using the server's own code. */
 import {
   exportArchive,
   isArchiveUrl,

@@ -44,7 +44,7 @@ class NodeClusterFolder implements ClusterFolder {
   readonly #dir: string;
   readonly #staging: string;
   readonly #pending: string;
-  /** The descriptor of the lock file; undefined until a new folder is created. */
+  /** The descriptor of the lock file. For a new folder, it is undefined until the first commit. */
   #lock: number | undefined;
 
   constructor(dir: string) {
