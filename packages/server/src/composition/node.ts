@@ -1,6 +1,6 @@
 /**
- * Entry point `@etcd-ts/server/node`: offline operations on the data directory of a stopped member, and the listener,
- * logger and discovery that a proxy shares with the server.
+ * Entry point `@etcd-ts/server/node`: offline operations on a stopped member's data directory and on archives, and the listener,
+ * logger, monitoring, signal handling and discovery that a proxy shares with the server.
  */
 export {
   handleDaemonSignals,

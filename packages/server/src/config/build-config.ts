@@ -1,6 +1,6 @@
 /**
  * Turns validated settings into the typed `ServerConfig`. It applies defaults that depend on other flags, converts units, and logs
- * etcd's warnings about questionable settings.
+ * warnings (etcd's and this server's own) about questionable settings.
  */
 
 import { parseGoDuration } from "../lib/go-duration.ts";
@@ -46,7 +46,7 @@ interface BuildOptions {
 
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
-/** Returns the configuration, or an error for values that only this step can validate (compaction, dialects). */
+/** Returns the configuration, or an error for values that only this step validates, such as compaction, dialects and backup settings. */
 export function buildConfig(settings: Settings, options: BuildOptions): Parsed<ServerConfig> {
   const autoCompaction = readAutoCompaction(settings, options.warn);
   if (!autoCompaction.ok) return autoCompaction;

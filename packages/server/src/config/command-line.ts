@@ -1,6 +1,6 @@
 /**
  * Splits a command line into flags as Go's `flag` package does: `-x v`, `--x v`, `-x=v`. A boolean flag takes a value
- * only after `=`, and the first non-flag word ends the flags. Values are located here, but not parsed.
+ * only after `=`, and a word that is neither a flag nor its value is an error. Values are located here, but not parsed.
  */
 import { redactDatabaseUrl } from "../lib/redact-url.ts";
 import type { Parsed } from "../state/membership/index.ts";

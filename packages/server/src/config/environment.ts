@@ -24,7 +24,7 @@ interface Reading {
 
 /**
  * Returns the flags set by environment variables, other than those `typed` on the command line. Empty variables count
- * as unset.
+ * as unset, but even an empty one is an error if its flag is in `typed`.
  */
 export function readEnvironment(env: Environment, { typed, compat, warn }: Reading): Parsed<TypedFlag[]> {
   const shadowing = new Set(typed.map((flag) => environmentName(flag.name)));

@@ -3,7 +3,7 @@
  * the command line, the environment and the config file, and `--help`, all read this table.
  * Source: `etcd --help` and the flag set of etcd 3.7.1, the help of 3.4.23 for the older names.
  *
- * `ready`: works. `inert`: accepted, but has no effect in this server; setting it logs a warning.
+ * `ready`: works. `inert`: accepted, but has no effect in this server; a value other than the default logs a warning.
  * `later`: not implemented. Any value but the default is an error, because ignoring it would affect access control or data placement.
  * When a feature lands, its row's status is the one thing to change.
  */
@@ -12,7 +12,7 @@ export type FlagStatus = "ready" | "inert" | "later";
 /**
  * How a value is read: `text`; `switch` (Go's booleans); `unsigned`, `signed` (64 bit) and `uint32` integers;
  * `duration`; `urls`; `origins` (urls or `*`); `list` (commas, in order); `set` (commas, sorted, unique; of `choices`, if there are any);
- * `choice` of `choices`; `gates` (Name=bool); `memory` (a size, `auto` or `off`); `ignored` (a boolean flag of etcd 0.4).
+ * `choice` of `choices`; `gates` (Name=bool); `memory` (a size, `auto` or `off`); `threads` (a count or `auto`); `ignored` (a 0.4 switch).
  */
 export type FlagKind =
   | "text"

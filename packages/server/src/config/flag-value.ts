@@ -10,7 +10,7 @@ import { type Compat, isLegacy } from "./compat.ts";
 import type { FlagRow } from "./flag-table.ts";
 import { parseMemoryLimit } from "./memory-limit.ts";
 
-/** The parsed value of a flag: durations are milliseconds, lists are arrays, and feature gates are pairs. */
+/** The parsed value of a flag: durations are milliseconds, lists are arrays, and feature gates are a map. */
 export type FlagValue =
   | string
   | number

@@ -19,7 +19,7 @@ const fields = {
 const refuse = (error: string) => ({ ok: false, error }) as const;
 
 /**
- * Returns the log rotation settings, or `undefined` if rotation is off. Rejects invalid settings and non-file outputs.
+ * Returns the log rotation settings, or `undefined` if rotation is off. Rejects invalid settings, and outputs without exactly one file.
  */
 export function readLogRotation(settings: Settings, outputs: readonly string[]): Parsed<LogRotation | undefined> {
   if (!settings.switch("enable-log-rotation")) return { ok: true, value: undefined };

@@ -1,6 +1,6 @@
 /**
  * The typed, immutable configuration of a member, which is the result of reading the flags, the
- * environment and the config file. Times are in milliseconds, and sizes in bytes.
+ * environment and the config file. Times are in milliseconds, and sizes in bytes, unless a field's name says otherwise.
  */
 
 import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
@@ -123,7 +123,7 @@ export interface ServerConfig {
   readonly compactionSleepMs: number;
   readonly clientTls: TlsConfig;
   readonly peerTls: TlsConfig & { readonly skipClientSanVerification: boolean };
-  /** Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only pages from this machine. */
+  /** Origins whose pages may use the API. `["*"]` allows all, and an empty list allows only this server's own and local pages. */
   readonly cors: readonly string[];
   /** Allowed `Host` headers. `["*"]` allows all; an empty list rejects only names that could be used for DNS rebinding. */
   readonly hostWhitelist: readonly string[];

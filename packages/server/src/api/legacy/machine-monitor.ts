@@ -20,7 +20,7 @@ export interface MachineMonitorParts {
 
 const roundMs = 1_000;
 
-/** Removes unreachable machines between `start()` and `stop()`, while this member is the leader. */
+/** Removes unreachable and surplus machines between `start()` and `stop()`, while this member is the leader. */
 export class MachineMonitor {
   readonly #parts: MachineMonitorParts;
   /** Map from each peer's ID to the time at which it was last reachable, or else at which this leader first checked it. */

@@ -1,5 +1,5 @@
 /**
- * Serves `/health`, which checks that no alarm is active, that there is a leader, and that a read succeeds. As in Go etcd, the body
+ * Serves `/health`, which checks for alarms, a leader, a working audit log (if any) and a successful read. As in Go etcd, the body
  * is JSON but is sent as text/plain. etcd 3.4 has neither the `reason` field nor the `serializable` parameter.
  */
 import type { HttpRequest, HttpResponse, HttpRoute } from "../../ports/index.ts";

@@ -1,4 +1,4 @@
-/** Constant gauges that identify the running version. Dashboards join on their labels. */
+/** Gauges that identify the server and cluster versions, the member and its features. Dashboards join on their labels. */
 import type { Metrics } from "../../ports/index.ts";
 
 /**

@@ -118,7 +118,7 @@ export class AccessGate {
     });
   }
 
-  /** Wraps a streamed response so that its body ends as soon as the client is no longer authorized to read it. */
+  /** Wraps a streamed response so that its body ends before the first piece that the client is no longer authorized to read. */
   #watched(response: HttpResponse, { gated, state }: { gated: Gated; state: number }): HttpResponse {
     if (!isStream(response.body)) return response;
 

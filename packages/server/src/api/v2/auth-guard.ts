@@ -1,6 +1,6 @@
 /**
  * Authorization for the HTTP APIs before v3. One guard serves every listener and dialect, so that all enforce the same
- * rules. A client without credentials is a guest; one with invalid credentials has no access.
+ * rules. A client without credentials is a guest; one with an invalid `Authorization` header has no access.
  */
 import type { HttpRequest, Passwords } from "../../ports/index.ts";
 import { certificateNameOf, parseBasicCredentials } from "../http/index.ts";
@@ -110,7 +110,7 @@ function allows(role: V2Role | undefined, { path, recursive, writes }: KeyAccess
   if (role === undefined) return false;
   if (role.role === rootRole.role) return true;
   const patterns = (writes ? role.permissions.write : role.permissions.read) ?? [];
-  // A pattern with `*` matches every path with that prefix. One without matches only that exact path.
+  // A pattern that ends with `*` matches every path with that prefix. Any other matches only non-recursive access to that exact path.
   return patterns.some((pattern) =>
     pattern.endsWith("*") ? path.startsWith(pattern.slice(0, -1)) : !recursive && pattern === path,
   );

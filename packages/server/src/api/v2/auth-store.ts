@@ -19,7 +19,7 @@ import {
 import { propose } from "./propose.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** A failure of the replicated log, unrelated to users or roles. */
+/** A failure of the replicated log or the v2 tree, such as a timeout or too many conflicts with concurrent changes. */
 export interface AuthFailure {
   readonly failure: V2Failure;
 }

@@ -29,7 +29,7 @@ import { waitFor } from "./wait-for.ts";
 
 /** Differences in `/v2/keys` between the releases from 2.0 on. */
 export interface KeysDialect {
-  /** Whether `noValueOnSuccess` is supported. It was added in etcd 3.3. */
+  /** Whether `noValueOnSuccess` is supported, which it was not in 2.3. */
   readonly knowsNoValue: boolean;
   /** Whether the event of an expired directory marks it as a directory. */
   readonly marksExpiredDirectories: boolean;
@@ -51,7 +51,7 @@ export const clientForm: NodeForm = { keyStart: namespaces.keys.length, rootKey:
 
 /**
  * Returns the handler of the v2 keys API. Its `path` parameter is the decoded path after `/v2/keys`. A request that needs no
- * proposal or password check is served synchronously.
+ * proposal is served synchronously, unless it is a large listing or v2 authentication is enabled.
  */
 export function createKeys(
   parts: KeysParts,

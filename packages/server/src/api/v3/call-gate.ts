@@ -1,7 +1,7 @@
 /**
  * The interceptor in front of every v3 handler. It rejects calls that this member cannot serve or the caller may not
  * make:
- * - A learner serves only serializable Range, Status and Snapshot.
+ * - A learner serves only serializable Range, Status, Snapshot and Doctor.Examine.
  * - With `hasleader: true` metadata, a unary call is rejected after one election timeout without a leader, and a stream
  *   is ended after three.
  * - While the member cannot apply committed entries, watches are ended and new ones are rejected.

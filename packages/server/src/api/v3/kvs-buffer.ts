@@ -3,8 +3,8 @@
  * allocation per key.
  *
  * Bounds: a buffer may always hold `smallBytesMax`. It may grow beyond that up to `bufferBytesMax`, but only while all buffers of
- * the member together hold less than `sharedBytesMax`. A buffer that exceeds these bounds drops its content and only counts bytes
- * from then on.
+ * the member together hold less than `sharedBytesMax` (or less, under a memory limit; see `KvsMemory`).
+ * A buffer that exceeds these bounds drops its content and only counts bytes from then on.
  */
 import { sizeOfVarint32, writeVarint32 } from "@etcd-ts/proto";
 import { BufferPool } from "@etcd-ts/wire";

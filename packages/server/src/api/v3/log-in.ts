@@ -1,6 +1,7 @@
 /**
  * The Authenticate call. The password is verified locally, off the event loop, and the token is created by a Raft log
  * entry so that every member knows it. If users or roles change in between, the password is verified again.
+ * An isolated member issues a local token instead (see `local-logins.ts`).
  */
 import {
   type AuthenticateRequest,

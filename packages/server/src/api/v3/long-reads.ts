@@ -15,7 +15,7 @@ const sendingMax = 256;
 const transactionsMax = 4;
 /** Maximum number of concurrent Snapshot calls. Each reads the whole store twice. */
 const snapshotsMax = 4;
-/** Default maximum number of reads queued for one `Places` semaphore. Further reads are rejected with "too many requests". */
+/** Default queue length of a `Places` semaphore at which reads are rejected. It is doubled for a connection with none queued. */
 const waitingMax = 4096;
 
 /** A response that signals when it can accept more data after backpressure. */
@@ -190,7 +190,7 @@ interface Place {
 
 /** Options of a `Places` semaphore: how the reads that use it are admitted and scheduled. */
 interface PlacesOptions {
-  /** Maximum number of reads that wait for a slot. Default: `waitingMax`. */
+  /** The queue length at which reads are rejected, doubled for a connection with none queued. Default: `waitingMax`. */
   readonly queuedMax?: number;
   /** Whether a read waits when memory is short. Default: true. */
   readonly checksMemory?: boolean;

@@ -15,7 +15,7 @@ import { streaming } from "./stream.ts";
 import type { Handlers, V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
 
-/** Maximum numbers of bytes and keys in one chunk. One chunk is read per event loop iteration. */
+/** Maximum numbers of bytes and keys in one chunk. At most one chunk is read per event loop iteration. */
 const piece = { bytesMax: 64 * 1024, keysMax: 512 } as const;
 
 const { RangeStreamResponseRaw } = raw;

@@ -1,6 +1,6 @@
 /**
  * Serves methods that are implemented by further v3 calls on the client's behalf (Lock and Election). As in etcd,
- * errors from those inner calls are returned with the status Unknown.
+ * etcd errors from those inner calls are returned with the status Unknown, except for a cancellation or a passed deadline.
  */
 import { DecodeError, EtcdError, grpcCodes } from "@etcd-ts/proto";
 import type { GrpcStatus, ServerCall } from "@etcd-ts/wire";

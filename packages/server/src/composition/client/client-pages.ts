@@ -56,7 +56,7 @@ export interface ClientPagesParts {
 
 /**
  * Returns the HTTP handler of a listener that emulates `dialect`. In every dialect it prevents CSRF and DNS rebinding,
- * and responds with 503 while the password check queue is full.
+ * and responds with 503 to a request whose password check finds the queue full.
  */
 export function createClientPages(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
   const { config, member, log } = parts;
@@ -130,7 +130,7 @@ function pagesOf(dialect: Dialect, parts: ClientPagesParts): HttpHandler {
   }
 }
 
-/** Returns the handler for a pre-2.0 release. 0.3 always has the modules; 0.2 and 0.4 have them as configured. */
+/** Returns the handler for a pre-2.0 release. 0.3 always has all modules, and 0.2 its dashboard; the rest need `config.modules`. */
 function pagesBefore2(dialect: LegacyDialect, parts: ClientPagesParts): HttpHandler {
   const { config, member, auth, access } = parts;
   const generation = dialect === "0.2" && !config.modules ? "0.2" : "0.3";

@@ -1,7 +1,7 @@
 /**
  * gRPC server metrics under etcd's names, and reporting of slow calls. A method's series are declared on its first call
  * or before the first scrape. Requests are also counted by client API version. This is on the hot path: each event
- * costs one lookup and one addition.
+ * usually costs one lookup and a few additions.
  *
  * Bound: the version comes from the client, so only well-formed versions become labels, and at most `versionsMax` of
  * them.

@@ -64,7 +64,7 @@ export interface EmbeddedOptions {
   /** Flags of `etcd` by name, without dashes. */
   readonly flags?: Readonly<Record<string, string | number | boolean>> | undefined;
   /**
-   * `host:port` to listen on for clients; port 0 picks a free one. If omitted, only this process can reach the member.
+   * `host:port` to listen on for clients; port 0 picks a free one. If omitted, the member listens only on the URLs in `flags`, if any.
    */
   readonly listen?: string | undefined;
   /** The data directory. If omitted, data is kept in memory. */

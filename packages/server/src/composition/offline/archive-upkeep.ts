@@ -30,7 +30,7 @@ export function setArchiveDefault(source: ArchiveAccess & { readonly timeline?: 
   });
 }
 
-/** Deletes the superseded timelines and side branches that ended more than `ageMs` ago, and reports each to `onPruned`. */
+/** Reports to `onPruned` the superseded timelines and side branches that ended over `ageMs` ago, and deletes them unless `isDryRun`. */
 export function pruneArchive(
   source: ArchiveAccess,
   {

@@ -20,7 +20,7 @@ export interface DirectoryRecovery extends Omit<RecoveryOptions, "dataDir"> {
 
 /**
  * Makes a stopped member force a new cluster at its next start. With `once`, a directory that does not exist is created, to record
- * the `once` token. Rejects if the recovery is refused, or if the member is still running after `timeoutMs`.
+ * the `once` token (not in a dry run). Rejects if the recovery is refused, or if the member is still running after `timeoutMs`.
  */
 export async function recoverDirectory(
   dataDir: string,

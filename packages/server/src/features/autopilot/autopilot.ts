@@ -230,7 +230,7 @@ export class Autopilot implements Service {
   }
 }
 
-/** Returns true if all settings and priorities are the defaults and no member is a learner or leaving, so that no action can be due. */
+/** Returns true if the stored settings and all priorities are the defaults, and no member is a learner or leaving. */
 function isIdle({ members, settings }: ClusterHealth): boolean {
   return (
     isSameSettings(settings, defaultSettings) &&

@@ -54,7 +54,7 @@ export class HealthSurvey {
   }
 
   /**
-   * Requests the health reports of all members, and waits for the reports of those that responded last time. Resolves with false
+   * Requests the other members' health reports, and waits for those of members that are new or responded last time. Resolves with false
    * if one of the awaited reports timed out, because the others are then too old to act on.
    */
   async collect(): Promise<boolean> {
@@ -92,7 +92,7 @@ export class HealthSurvey {
     });
   }
 
-  /** Resets the time for which a member counts as having been healthy. Called after the member failed to take over leadership. */
+  /** Resets the time for which a member counts as having been healthy. Called after each attempt to transfer leadership to it. */
   distrust(id: bigint): void {
     const tracked = this.#trackedOf(id);
     tracked.health &&= { ...tracked.health, healthyMs: undefined };

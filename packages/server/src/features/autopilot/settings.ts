@@ -13,7 +13,7 @@ export const periods = {
   promotionMs: 5_000,
   /** Minimum time for which a voter must be unreachable before it is removed as surplus, or to make room for a learner. */
   swapMs: 20_000,
-  /** Minimum time for which a member must be healthy before it is given leadership. */
+  /** Minimum time for which a member must be healthy before it is given leadership, unless the leader is leaving or has priority 0. */
   leadershipMs: 15_000,
   /** Maximum to which `leadershipMs` grows for a member that keeps losing the leadership it was given. */
   leadershipMsMax: 600_000,
@@ -31,7 +31,7 @@ export function isSameSettings(left: AutopilotSettings, right: AutopilotSettings
   );
 }
 
-/** Returns the settings in a parsed JSON value; undefined if one is missing or invalid. */
+/** Returns the settings in a parsed JSON value; undefined if one is missing or invalid. `targetVoters` is optional. */
 export function settingsOf(value: unknown): AutopilotSettings | undefined {
   const { deadMemberMs, minVoters, slowDiskMs, targetVoters } = (value ?? {}) as Record<string, unknown>;
   const isValid = isAmount(deadMemberMs) && isAmount(minVoters) && isAmount(slowDiskMs);

@@ -1,6 +1,6 @@
 /**
  * The authorization matrix: every method of the API, with requests for different keys, against six callers. etcd 3.7.1
- * gives the same results, except that it ends `Observe` without an error.
+ * gives the same results for the methods that it has, except that it ends `Observe` without an error.
  */
 import {
   AlarmAction,

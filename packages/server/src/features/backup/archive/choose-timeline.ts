@@ -14,7 +14,7 @@ export function newTimelineId(timeMs: number, random: number): string {
   return `${compactTime(timeMs).replace(/\.\d+/, "")}-${random.toString(16).padStart(8, "0")}`;
 }
 
-/** Returns the time in the ID of a timeline, rounded up to a whole second. */
+/** Returns the time in the ID of a timeline plus one second, because the ID drops the fraction of a second. */
 export function startOf({ path }: Timeline): number {
   return Date.parse(path.replace(/^.*\/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z.*$/, "$1-$2-$3T$4:$5:$6Z")) + 1000;
 }

@@ -97,7 +97,7 @@ export function writeHeartbeat(timeline: Timeline, heartbeat: Heartbeat): Promis
   return timeline.store.put(nameOf(timeline, heartbeat.number), encodeHeader(heartbeat));
 }
 
-/** Returns the newest intact heartbeat of a timeline, or undefined if it has none. */
+/** Returns the newest intact heartbeat of a timeline, or undefined if it has none, or its eight newest are all damaged. */
 export async function newestHeartbeat({ store, path }: Timeline): Promise<Heartbeat | undefined> {
   for (const { name } of await store.list(`${path}/heartbeats/`, { limit: 8 })) {
     try {
