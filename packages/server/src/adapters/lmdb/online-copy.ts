@@ -23,7 +23,7 @@ const workMsMax = 3;
 /** Approximate size of each transaction that copies changed keys. */
 const batchBytes = 1024 * 1024;
 /**
- * Thresholds for the last round of `catchUp`, which blocks commits. It starts when at most `keys` keys are left to copy, or once
+ * Thresholds for the last round, which follows `catchUp` and blocks commits. It starts when at most `keys` keys are left to copy, or once
  * `after` rounds have run.
  */
 const lastRound = { keys: 1000, after: 8 } as const;

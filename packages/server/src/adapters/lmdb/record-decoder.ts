@@ -1,6 +1,6 @@
 /**
  * Verifies stored records and assembles their values: see `record-format.ts`. Like lmdb, it reuses its buffers, so a result is valid until
- * the next read from any store. Every function returns undefined for a damaged record.
+ * the next read from any store. The decoding functions return undefined for a damaged record.
  */
 import type { Bucket } from "../../ports/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";

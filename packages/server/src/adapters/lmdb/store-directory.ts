@@ -4,7 +4,7 @@
  *   format2.N/data.mdb   the store. N grows with each defragmentation, snapshot or repair; the highest N is current.
  *   partial.N/           a generation that is being written. It is renamed when it is complete and synced.
  *   received.NAME/       a complete store that waits to be installed, such as a snapshot from the leader.
- *   incoming.N/          such a store while it is being written.
+ *   incoming.N/          such a store while it is being written or removed.
  *   live.N/data.mdb      a store of format 1. It is only read, and removed once a store of format 2 is durable.
  *   live.999999999       a plain file. Releases with format 1 take it for their newest generation and fail to start, where they would
  *                        otherwise begin with an empty store.

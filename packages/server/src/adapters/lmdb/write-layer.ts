@@ -108,7 +108,7 @@ function firstAppendedKey(environment: Environment): Uint8Array {
 }
 
 /**
- * Preloads into the page cache the head records of the "key" bucket that a commit deletes, yielding every few milliseconds. This
+ * Preloads into the page cache the heads of the "key" bucket that a commit deletes or replaces, yielding every few milliseconds. This
  * is needed because the commit reads all their checksums in one event loop turn, and a compaction deletes old records, thousands
  * of which may have to be read from disk.
  */

@@ -1,4 +1,4 @@
-/** Writes a complete data file in storage format 2 in one pass. Used for a new store, a snapshot, a restore or a migration. */
+/** Writes a complete data file of format 2 in one pass, for a new store, a snapshot, a restore, a migration or a defragmentation. */
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 import { ended } from "../../lib/ended.ts";
 import {

@@ -14,7 +14,7 @@ const afterName = /^[._-]\d[\d._T-]*(\.backup)?$/;
  */
 const beforeExtension = /^(\.\d+|-\d{4}[\d.T-]{4,})$/;
 
-/** Returns the paths of the rotated files in the log's directory, newest first. */
+/** Returns the paths of the rotated files in the log's directory, newest first, without any `.gz` suffix. */
 export async function rotatedFilesOf(path: string): Promise<string[]> {
   const folder = dirname(path);
   const name = basename(path);

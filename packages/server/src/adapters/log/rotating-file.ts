@@ -120,7 +120,7 @@ export class RotatingFile implements LogTarget {
     return `${this.#path.slice(0, this.#path.length - extname(this.#path).length)}-`;
   }
 
-  /** Removes backups beyond the count or age limit, and compresses the rest. */
+  /** Removes backups beyond the count or age limit, and compresses the rest if compression is on. */
   async #tidy(): Promise<void> {
     const { backupsMax, ageDaysMax, compresses } = this.#rotation;
     const folder = dirname(this.#path);

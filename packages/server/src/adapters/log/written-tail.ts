@@ -17,7 +17,7 @@ export interface Loss {
   /** The lines that are missing from the rotated copy but are still in memory, so that they can be written again. */
   readonly lines: Buffer;
   /**
-   * Estimated number of lost lines that cannot be written again. If the rotated copy is not found, this counts all lines that may
+   * Estimated number of lost lines that cannot be written again. If no rotated copy is found, this counts the lines in memory that may
    * be lost.
    */
   readonly lostCount: number;
@@ -54,7 +54,7 @@ export class WrittenTail {
 
   /**
    * Returns the lines that are missing from the rotated copy of `path`, and the number of lines that cannot be recovered. If no
-   * copy is found, all lines after offset `safeBytes` count as lost.
+   * copy is found, the lines in memory that follow offset `safeBytes` count as lost.
    */
   async lossIn(path: string, safeBytes: number): Promise<Loss> {
     const copiedBytes = await this.#sizeOfCopy(path).catch(() => undefined);

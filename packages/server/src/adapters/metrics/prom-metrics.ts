@@ -24,7 +24,7 @@ import { nextTurn } from "../os/real-timers.ts";
 import { familyHead, type Labels, labelsText, numberText } from "./prom-text.ts";
 import { declareRuntimeMetrics, replacedNodeMetrics } from "./runtime-metrics.ts";
 
-/** Maximum time that a metrics scrape runs before it yields to the event loop. */
+/** Time after which a metrics scrape yields to the event loop, once it has finished the current family. */
 const sliceMs = 1;
 
 type FamilyType = "counter" | "gauge" | "histogram";
@@ -33,7 +33,7 @@ interface Series extends ReadableSeries {
   readonly labels: Labels;
   /**
    * The counter, gauge or histogram that is returned when this series is declared. Declaring the same series again returns the
-   * same object.
+   * same object. For a series of `gaugeOf` or `counterOf`, this is its `read` function.
    */
   readonly handle: unknown;
   /** Returns the samples of this series under `name`, as newline-terminated lines. */

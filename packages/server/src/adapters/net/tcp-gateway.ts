@@ -1,6 +1,6 @@
 /**
  * A TCP proxy in front of a cluster, for clients that know only one address. Connections are distributed over the
- * endpoints in turn. An unreachable endpoint is deactivated until it accepts connections again.
+ * endpoints by `EndpointPool`. An unreachable endpoint is deactivated until it accepts connections again.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { ClientEndpoint, EndpointPool } from "../../features/discovery/index.ts";

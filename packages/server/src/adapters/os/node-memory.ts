@@ -113,7 +113,7 @@ export class NodeMemory implements ProcessMemory {
     this.#trim();
   }
 
-  /** Sets whether V8 may enlarge the young generation. It never grows beyond its share of the limit. */
+  /** Sets whether V8 may enlarge the young generation. Growth also stops once `measure` finds it at its share of the limit. */
   allowYoungGrowth(isAllowed: boolean): void {
     this.#isYoungGrowthAllowed = isAllowed;
     this.#setYoungGrowthFactor();

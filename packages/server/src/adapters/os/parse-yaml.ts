@@ -7,8 +7,8 @@ type Yaml = typeof import("yaml");
 
 /**
  * Parses a YAML document, with every scalar as a string. As in etcd, the last value of a repeated key wins. Throws on invalid
- * YAML. Also throws in two cases in which etcd would silently drop whole groups of settings: a second document, and a section that
- * is repeated with different content.
+ * YAML. Also throws in two cases in which etcd would silently drop whole groups of settings: another non-empty document, and a section
+ * that is repeated with different content.
  */
 export function parseYaml(text: string): unknown {
   const yaml = createRequire(import.meta.url)("yaml") as Yaml;

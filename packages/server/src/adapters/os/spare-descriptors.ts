@@ -22,7 +22,10 @@ export function hasSpareDescriptors(): boolean {
   }
 }
 
-/** Returns the number of files that can still be opened; infinity if that is unknown. Its cost grows with the number of open files. */
+/**
+ * Returns the number of files that can still be opened: 0 if it is below `probedCount`, and infinity if it is unknown. Its cost grows
+ * with the number of open files.
+ */
 export function freeDescriptors(): number {
   // Reading the limit from /proc needs a descriptor too. If none were free, `descriptorLimit` would return infinity.
   return hasSpareDescriptors() ? descriptorLimit() - usedDescriptors() : 0;

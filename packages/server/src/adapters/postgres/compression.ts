@@ -10,7 +10,7 @@ const compressedBytesMin = 1024;
 const ratioMax = 0.9;
 const sizeBytes = 4;
 
-/** Returns the bytes to store: the compressed data, or the original if compression saves too little. */
+/** Returns the bytes to store: the compressed data, or the original if it is below 1 KiB or compression saves too little. */
 export function compress(data: Uint8Array): Uint8Array {
   if (data.length < compressedBytesMin) return data;
   const compressed = nativeLibrary("lz4-napi").compressSync(Buffer.from(data.buffer, data.byteOffset, data.length));

@@ -1,5 +1,5 @@
 /**
- * One connection to the primary, which is opened on demand and reopened after any failure. Statements run one at a time, each as
+ * One connection to the primary, which is opened on demand and reopened after most failures. Statements run one at a time, each as
  * its own transaction. A statement is never cancelled, because PostgreSQL would then report success for a commit that no standby
  * has confirmed. The connection is closed instead, and the statement's outcome is unknown.
  */

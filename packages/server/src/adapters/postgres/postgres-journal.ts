@@ -1,6 +1,6 @@
 /**
  * Implements the journal's database port on PostgreSQL. A server keeps three connections, so that appends, reads and heartbeats
- * never wait for each other, and opens a fourth while it writes or loads a checkpoint. The driver is loaded on the first
+ * never wait for each other, and opens a fourth while it writes or loads a checkpoint, or trims. The driver is loaded on the first
  * connection.
  */
 import {

@@ -1,6 +1,6 @@
 /**
- * The journal's tables and statements. Every operation is a single statement and therefore a single transaction, so no lock is
- * held while the database waits for an etcd server. Statements use no sequences, advisory locks, extensions or session state, and
+ * The journal's tables and statements. Every transaction consists of a single statement, so no lock is
+ * held while the database waits for an etcd server. Required statements use no sequences, advisory locks, extensions or session state, and
  * are correct at every isolation level from READ COMMITTED up. Statements under `optional` need PostgreSQL itself rather than a
  * compatible engine, and the journal works without them.
  *
@@ -52,8 +52,8 @@ const isOwnDraft = "id = 1 AND cluster_id = $1 AND term = $2 AND draft_id = $3";
 export type Statements = ReturnType<typeof statementsFor>;
 
 /**
- * Returns the journal's SQL statements. If `isPostgres` is true, they also notify other servers with `pg_notify` and set a lock
- * timeout.
+ * Returns the journal's SQL statements. If `isPostgres` is true, they also notify other servers with `pg_notify`, set a lock
+ * timeout, identify the database instance, and commit changes to `etcd_servers` without waiting for the disk.
  */
 export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) {
   const bounded = isPostgres ? withLockTimeout : "true";
@@ -145,7 +145,7 @@ function checkpointStatements(bounded: string) {
   };
 }
 
-/** Statements whose failure is ignored. */
+/** Statements that the journal can work without. */
 export const optional = {
   /**
    * Determines `isPostgres`: this statement succeeds only on an engine that has the PostgreSQL-specific functions that the journal

@@ -4,7 +4,7 @@ import { KeyObject, webcrypto } from "node:crypto";
 import * as x509 from "@peculiar/x509";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
-/** The default `notBefore` date of test certificates. */
+/** The `notBefore` date of test certificates. */
 export const longAgo = new Date("2020-01-01");
 /** The default `notAfter` date of test certificates. */
 export const farAhead = new Date("2099-01-01");

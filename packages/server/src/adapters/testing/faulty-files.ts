@@ -10,7 +10,7 @@ import type { Random } from "../../ports/index.ts";
 
 const sectorBytes = 512;
 
-/** Called before every operation that writes or syncs; returns the error code that it fails with, if any. */
+/** Called before each intercepted write, truncation, sync, creation or rename; returns the error code that it fails with, if any. */
 export type FaultHook = (operation: string) => string | undefined;
 
 interface FileState {

@@ -39,7 +39,7 @@ export const notification = 0;
 /** The messages to an I/O thread. */
 export type ThreadCommand =
   | typeof notification
-  /** Sent before the first connection of a listener, and whenever its certificates have changed. */
+  /** Sent before the first connection of a listener, and before the first one after its certificates have changed. */
   | { readonly kind: "setListener"; readonly listenerId: number; readonly settings: ListenerSettings }
   | { readonly kind: "accept"; readonly listenerId: number; readonly id: number; readonly socket: Socket }
   | { readonly kind: "closeListener"; readonly listenerId: number };

@@ -33,7 +33,7 @@ export class RejectionLog {
     this.#log = log;
   }
 
-  /** Logs a warning, unless one with the same source and reason was logged recently. */
+  /** Logs a warning, unless one with the same source and reason was logged recently, or `sourcesMax` other pairs were. */
   warn(message: string, { source, reason }: Rejection, fields: LogFields): void {
     const key = `${source} ${reason}`;
     const nowMs = this.#clock.nowMs();

@@ -7,7 +7,7 @@
 import { type DerElement, derElements, derTags, explained, pemBlocks } from "@etcd-ts/wire/node";
 
 /**
- * Returns the revoked serial numbers in a file, normalized by `serialOf`. Accepts one CRL in DER or any number in PEM,
+ * Returns the revoked serial numbers in a file, normalized by `serialOf`. Accepts one CRL in DER or one or more in PEM,
  * and throws otherwise.
  */
 export function readRevokedSerials(crlFile: string): ReadonlySet<string> {

@@ -1,6 +1,6 @@
 /**
  * The self-signed certificate for `--auto-tls`: ECDSA P-256, for the hosts the member listens on. It is stored as
- * `cert.pem` and `key.pem` at the same location as in etcd, and reused across restarts until it expires. It provides
+ * `cert.pem` and `key.pem` at the same location as in etcd, and reused across restarts until a day before it expires. It provides
  * encryption, but authenticates the member only to clients that trust this exact certificate.
  */
 import { KeyObject, randomBytes, webcrypto, type X509Certificate } from "node:crypto";

@@ -75,7 +75,7 @@ export function namesNoHost(certificate: PeerCertificate): boolean {
 }
 
 /**
- * Parses the subject alternative names (SANs). Node returns them as one string, in which a value that contains a comma is quoted:
+ * Parses the DNS and IP subject alternative names (SANs). Node returns all SANs as one string, and quotes a value that has a comma:
  * `DNS:a, IP Address:10.0.0.1, URI:"with, a comma"`.
  */
 export function alternativeNamesOf({ subjectaltname = "" }: PeerCertificate): CertificateNames {

@@ -12,7 +12,7 @@ import { readRevokedSerials } from "./revocation-list.ts";
 import { isRunningOut, selfSignedCertificate } from "./self-signed-cert.ts";
 import { TlsContext } from "./tls-context.ts";
 
-/** TLS configuration for clients or for peers. `certFile` and `keyFile` must be set. */
+/** TLS configuration for clients or for peers. The `TlsMaterial` constructor needs `certFile` and `keyFile` to be set. */
 export interface TlsMaterialOptions {
   readonly config: TlsConfig;
   readonly clock: Clock;

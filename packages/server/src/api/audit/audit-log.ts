@@ -1,6 +1,6 @@
 /**
- * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it, so each
- * request has one line in the whole cluster, regardless of which member is the leader.
+ * Decides which requests get an audit line, and formats the lines. Only the member that responds to a request logs it, so no
+ * request is logged by two members, regardless of which member is the leader.
  */
 import { grpcCodes, methodRulesOf, services } from "@etcd-ts/proto";
 import type {

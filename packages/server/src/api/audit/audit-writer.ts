@@ -2,7 +2,8 @@
  * Writes audit lines in batches, and notifies each request when its line is written, so that no response precedes its line. A batch
  * is whatever is added before the current task ends, such as the results of one batch of log entries.
  *
- * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted.
+ * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted. Under the
+ * `continue` policy, responses do not wait for such lines.
  */
 import { grpcCodes } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";

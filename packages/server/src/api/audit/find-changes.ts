@@ -9,8 +9,9 @@ type Line = AuditEvent & Omit<inspectpb.AuditedChange, "revision" | "revokedLeas
 const successfulRevision = /"revision":(\d+),(?:"changed":true,)?"result":"ok"/g;
 
 /**
- * Returns the logged requests that created one of `revisions`. Lease revocations at those revisions are included, because the log
- * does not say whether they deleted the key. Files are searched newest first, until one has a revision older than all wanted ones.
+ * Returns the logged requests that created one of `revisions` and may have changed `key`. Lease revocations at those revisions are
+ * included, because the log does not say whether they deleted the key. Files are searched newest first, until one has
+ * a revision older than all wanted ones.
  */
 export async function findChanges(
   files: AsyncIterable<AsyncIterable<string>>,

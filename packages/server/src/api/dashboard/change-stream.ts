@@ -1,6 +1,6 @@
 /**
  * Streams live changes to the dashboard, in short batches and with truncated values, so that viewers add little load to a busy
- * member. If there are too many changes, only the newest are sent.
+ * member. If there are too many changes, some are skipped and the gap is reported.
  */
 import { WatchResponse } from "@etcd-ts/proto";
 import type { FullMember } from "../../features/index.ts";
@@ -45,7 +45,7 @@ export class ChangeStreams {
     this.#clock = clock;
   }
 
-  /** Yields an empty response at once, then each batch of new changes as soon as there is one. It ends when the signal is aborted. */
+  /** Yields an empty response at once, then batches of new changes, with a pause after each. It ends when the signal is aborted. */
   async *follow({ signal, ...wanted }: FollowRequest): AsyncGenerator<ChangesReport, void, undefined> {
     if (this.#isOver || signal.aborted) return;
     const follower = new Follower(this.#hub, wanted);
@@ -99,7 +99,7 @@ class Follower {
     this.#stream = this.#open();
   }
 
-  /** Resolves to true when changes are available, or to false when the follower is closed. */
+  /** Resolves to true when there are changes or a gap to report, or to false when the follower is closed. */
   async hasNews(): Promise<boolean> {
     while (!this.#isClosed && this.#changes.length === 0 && !this.#isCut)
       await new Promise<void>((resolve) => {

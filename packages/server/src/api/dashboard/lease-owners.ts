@@ -38,7 +38,7 @@ export class LeaseOwners {
     if (this.#owners.size < ownersMax) this.#owners.set(id, { user, commonName, address, at: this.#clock.wallMs() });
   };
 
-  /** Returns the client that granted a lease, or undefined if the lease was not granted through this member. */
+  /** Returns the client that granted a lease, or undefined if this member has no record of the grant. */
   ownerOf(lease: bigint): LeaseOwner | undefined {
     return this.#owners.get(lease);
   }

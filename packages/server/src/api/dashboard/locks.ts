@@ -53,8 +53,8 @@ export function locksOf(member: FullMember): Lock[] {
 }
 
 /**
- * If the oldest key under the lock's prefix is not a lock key (application data, for example), returns the lock with that key as
- * its holder. Otherwise returns the lock unchanged.
+ * Searches the first `searchedCount` keys under the lock's prefix. If the oldest is older than every key in the queue, returns the
+ * lock with that key (application data, for example) as its holder. Otherwise returns the lock unchanged.
  */
 function withForeignHolder(
   { lessor, store }: FullMember,

@@ -1,5 +1,5 @@
 /**
- * Polls the other members for their reports while the dashboard is open. Each member is polled at most twice a second, with one
+ * Polls the other members for their reports while the dashboard is open. Each member is polled at most every 450 ms, with one
  * request in flight. A hung member keeps its connections open for seconds, but polling detects it because it stops responding.
  */
 import { requestSection } from "../../member/index.ts";

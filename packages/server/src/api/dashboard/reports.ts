@@ -35,7 +35,7 @@ export interface ClusterReport {
   /** All members, sorted by name and then by ID. */
   readonly members: readonly MemberSummary[];
   readonly alarms: readonly AlarmReport[];
-  /** The cluster events since this member started, newest first. */
+  /** The last 200 cluster events since this member started, newest first. */
   readonly events: readonly ClusterEvent[];
 }
 
@@ -163,9 +163,9 @@ export interface HistoryReport {
 
 /** One of the slowest requests of the last 15 minutes, in `api/slow`. */
 export interface SlowRequest {
-  /** The method name as in etcd: `Range`, `Put`, `Txn`, `MemberAdd`; for v2 `GET`, `PUT`, …. */
+  /** The method name as in etcd: `Range`, `Put`, `Txn`, `MemberAdd`, …. Only unary v3 calls are recorded. */
   readonly kind: string;
-  /** The request's first key, or its path for v2; `null` if it has none or the caller may not read it. */
+  /** The request's first key; `null` if it has none, it is too long, or the caller may not read it. */
   readonly key: string | null;
   /** The range end, as in requests; `null` for a single key. */
   readonly rangeEnd: string | null;
@@ -185,7 +185,7 @@ export interface SlowRequest {
 export interface ChildReport {
   /** The part after the prefix, up to and including the separator, or to the end of the key if there is none. */
   readonly name: string;
-  /** The number of keys that begin with the prefix followed by `name`. */
+  /** The number of keys that begin with the prefix followed by `name` if `name` ends with the separator; otherwise 1. */
   readonly count: number;
   /** Whether the prefix followed by this name is itself a key. */
   readonly isKey: boolean;

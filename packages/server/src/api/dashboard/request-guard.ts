@@ -1,6 +1,6 @@
 /**
  * Authorizes the requests below `api/`. With authentication enabled, a caller needs a token, and sees only the keys that its user
- * may read. Each request is checked by making the v3 call that would reveal the same data, so rate limits and the audit log apply
+ * may read. The `refusal…` methods check a request with a v3 call that needs the same permission, so rate limits and the audit log apply
  * to it too.
  */
 import { grpcCodes } from "@etcd-ts/proto";

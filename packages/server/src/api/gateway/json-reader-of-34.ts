@@ -1,6 +1,6 @@
 /**
- * Reads messages from JSON as the gateway of etcd 3.4 did. Compared with later releases, it is stricter about base64 and more
- * lenient about everything else. Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and
+ * Reads messages from JSON as the gateway of etcd 3.4 did. Compared with later releases, it is stricter about base64, numbers and enum
+ * names, and more lenient in other ways. Errors use the wording of Go's libraries (`encoding/json`, `jsonpb`), which names Go's types and
  * not the field. Fields are checked in message order, with those of a oneof last, so that a request with several errors gets the
  * same error as in etcd 3.4.
  */
@@ -11,7 +11,10 @@ import { loneRawValue, type RawValue } from "./json-values-of-34.ts";
 /** Maximum nesting depth. Only transactions nest, and deeper ones would exceed the limit on operations. */
 const depthMax = 256;
 
-/** Converts a parsed value to a message. Throws `JsonFieldError`, or `JsonSyntaxError` for a string that should be a number. */
+/**
+ * Converts a parsed value to a message. Throws `JsonFieldError`, `JsonSyntaxError` for a string that should be a number, or
+ * `tooManyOps` for nesting beyond `depthMax`.
+ */
 export function messageFromRaw<T>(type: MessageType<T>, value: RawValue, depth = 0): T {
   if (value.kind === "null") return type.create();
   if (value.kind !== "object") throw misfit(value.kind, "map[string]json.RawMessage");

@@ -1,5 +1,5 @@
 /**
- * The checks that every HTTP request passes before its handler: the host whitelist (against DNS rebinding, CVE-2018-5702; only
+ * The checks that an HTTP request passes before its handler: the host whitelist (against DNS rebinding, CVE-2018-5702; only
  * without TLS), the refusal of certificate identities on the gateway (CVE-2018-16886), CORS headers, and OPTIONS.
  * The error messages and the order of the checks are the same as in etcd.
  */
@@ -16,7 +16,7 @@ export interface HostWhitelistOptions {
 
 /** Options of the access checks: the values of `--host-whitelist` and `--cors`, and which client certificates the gateway must reject. */
 export interface AccessControlOptions extends HostWhitelistOptions {
-  /** The allowed origins. `*` allows all, and an empty list allows only pages from this machine. */
+  /** The allowed origins. `*` allows all, and an empty list allows only pages from localhost or from the requested host. */
   readonly cors: readonly string[];
   /**
    * Returns whether the gateway must reject a client certificate because it has a common name. The client may expect to be

@@ -17,9 +17,9 @@ const spiffeId = /^spiffe:\/\/[a-z0-9._-]+(?:\/(?!\.\.?(?:\/|$))[A-Za-z0-9._-]+)
 
 /**
  * Returns the name by which a certificate identifies its holder, or an empty string if it identifies nobody. The name is the
- * common name (CN) or, with `usesSpiffe`, the SPIFFE ID. The CN is not a fallback for an invalid SPIFFE ID, and a CN that looks
- * like a SPIFFE ID is rejected. This is because a workload, or any other client of the CA, may be able to choose a CN that looks
- * like another user's name or like a SPIFFE ID.
+ * common name (CN) or, with `usesSpiffe`, the SPIFFE ID if there is one. In that mode, the CN is not a fallback for an invalid SPIFFE ID,
+ * and a CN that looks like a SPIFFE ID is rejected. This is because a workload, or any other client of the CA, may be able to choose
+ * a CN that looks like another user's name or like a SPIFFE ID.
  */
 export function certificateName({ commonName, uris = [] }: CertifiedNames, usesSpiffe = false): string {
   if (!usesSpiffe) return commonName;

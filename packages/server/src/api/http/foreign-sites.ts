@@ -5,7 +5,7 @@
  * - Cross-site WebSocket hijacking: browsers do not apply CORS to a WebSocket, so the site could also read.
  * - DNS rebinding: a site points its own hostname at this machine, so that the browser treats both as one origin.
  *
- * Clients other than browsers are not affected: they send no `Origin` header.
+ * Clients other than browsers are not affected, as long as they send neither an `Origin` nor an `Accept-Language` header.
  */
 import type { HttpHandler, HttpRequest } from "../../ports/index.ts";
 import { plainError } from "./responses.ts";

@@ -26,7 +26,7 @@ const storeVersion = "2";
 
 /** Options of the 0.x peer routes: the member, its auth guard, and the release to emulate. */
 export interface LegacyPeerOptions extends Pick<LegacyOptions, "member" | "dialect" | "guard" | "protect"> {
-  /** Default maximum number of machines that take part in consensus. Applies if the cluster has no stored setting. */
+  /** Maximum number of machines that take part in consensus, for 0.2 and 0.3. In 0.4, the cluster configuration sets it instead. */
   readonly activeSize: number;
 }
 
@@ -165,7 +165,7 @@ function machineNamed(name: string, call: LegacyParts): ClusterMember | undefine
   return machinesOf(call).find((one) => one.name === name);
 }
 
-/** Returns the machines sorted by name. One that has not started yet appears with the data of its join request. */
+/** Returns the machines sorted by name. One that has not started yet appears with the name from its join request. */
 function machinesOf({ member }: LegacyParts): ClusterMember[] {
   const machines = member.members().map((one) => ({ ...one, name: machineName(member, one) }));
   return machines.sort((left, right) => (left.name < right.name ? -1 : 1));

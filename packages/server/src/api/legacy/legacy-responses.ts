@@ -1,4 +1,7 @@
-/** Builds the responses of releases before 2.0: the headers of events, text responses, errors with an `errorCode`, and redirects to the leader. */
+/**
+ * Builds the responses of releases before 2.0: the headers of events, text responses, errors with an `errorCode`, and redirects to
+ * the leader.
+ */
 import { type V2Error, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, parentPath, type V2Failure } from "../../state/v2/index.ts";

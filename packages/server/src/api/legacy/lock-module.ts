@@ -1,6 +1,6 @@
 /**
  * `/mod/v2/lock`: a lock is a directory of in-order keys, one per contender, and the first key holds the lock. A waiter
- * keeps its key alive, and removes it on timeout or disconnect. These are ordinary keys below `_etcd/mod/lock`, so a
+ * keeps its key alive, and removes a key that it created on timeout or disconnect. These are ordinary keys below `_etcd/mod/lock`, so a
  * lock outlives the member that granted it. Source: the chapters Lock and Leader Module of the API document.
  */
 import { Request, type V2ErrorCode, v2Errors } from "@etcd-ts/proto";

@@ -1,5 +1,5 @@
 /**
- * A queue of records in shared memory, for one writing and one reading thread. Neither ever blocks or allocates. A record is a header
+ * A queue of records in shared memory, for one writing and one reading thread. Neither ever blocks. A record is a header
  * of 32-bit words (code, ID, size, three arguments) and its payload, and never wraps around the end of the ring.
  */
 import { assert } from "../../../lib/assert.ts";

@@ -26,8 +26,8 @@ export interface RequestOwner {
 }
 
 /**
- * Base class for the main thread's proxies of gRPC calls and HTTP requests. It implements cancellation and backpressure. All
- * methods are no-ops once the request has ended.
+ * Base class for the main thread's proxies of gRPC calls and HTTP requests. It implements cancellation and backpressure.
+ * Once the request has ended, `post` and `postLent` send nothing.
  */
 export abstract class RemoteRequest {
   readonly peer: PeerInfo;

@@ -1,6 +1,6 @@
 /**
  * Starts the program of an I/O thread. A thread may start months after the member, when an upgrade has replaced or removed the
- * installation. So the program is read once, when the member starts, and a thread loads nothing from the installation.
+ * installation. So the program is read once, when the member starts, and on Linux a thread loads nothing from the installation.
  */
 import { existsSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";

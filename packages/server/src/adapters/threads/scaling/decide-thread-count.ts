@@ -1,6 +1,6 @@
 /**
  * A pure function that decides how many I/O threads the recent load needs, for `--io-threads auto`. Threads start after a few
- * seconds of load, and retire after a minute without load. The two thresholds are far apart, so that a steady load never makes the
+ * seconds of load, and retire after a minute of low load. The two thresholds are far apart, so that a steady load never makes the
  * number oscillate.
  */
 
@@ -34,7 +34,7 @@ export const samplesTo = { grow: 3, shrink: 60 } as const;
 const firstCount = 2;
 /** Event loop utilization at or above which a thread counts as overloaded. */
 const busyShare = 0.7;
-/** Event loop utilization threshold for retiring threads. Threads are retired only if those that remain would stay below it. */
+/** Event loop utilization threshold for retiring threads. Under heavy traffic, they retire only if the rest would stay below it. */
 const relaxedShare = 0.35;
 /**
  * Minimum rates that count as heavy traffic; reaching either one is enough. If a thread is busy with less traffic than this, the
@@ -43,8 +43,8 @@ const relaxedShare = 0.35;
 const trafficMin = { messagesPerSecond: 1000, bytesPerSecond: 4 * 1024 * 1024 } as const;
 
 /**
- * Returns the number of threads that should be active. The number changes by doubling or halving, and is never 1 unless `countMax`
- * is 1.
+ * Returns the number of threads that should be active. The number goes from 0 to 2 and back, and otherwise doubles or halves. It
+ * never exceeds `countMax`.
  */
 export function decideThreadCount({ samples, count, countMax }: ThreadLoad): number {
   const lastAll = (length: number, holds: (sample: LoadSample) => boolean) =>

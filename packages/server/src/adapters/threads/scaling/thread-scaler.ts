@@ -8,7 +8,7 @@ import type { ClientConnection, ClientTraffic, TrafficSample } from "./client-tr
 import { decideThreadCount, isMainOverloaded, type LoadSample, samplesTo } from "./decide-thread-count.ts";
 
 const sampleMs = 1000;
-/** Time for which no new I/O thread is started after one has crashed or failed to start. */
+/** Time for which no new I/O thread is started after one has crashed or failed to start, or descriptors were short. */
 const backoffMs = 60_000;
 /** Maximum number of clients that are moved per sample. It bounds the TLS handshakes that their reconnections cause. */
 const movesPerSampleMax = 64;
@@ -53,7 +53,7 @@ export class ThreadScaler {
   #count = 0;
   #backoffEndMs = Number.NEGATIVE_INFINITY;
   #isStarting = false;
-  /** The threads that were active before more were last started. Cleared once some of their clients have been asked to move. */
+  /** The threads that were active before more were last started. Cleared after one attempt to move some of their clients. */
   #overloaded: readonly IoThread[] = [];
 
   constructor(parts: ThreadScalerParts) {
