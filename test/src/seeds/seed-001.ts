@@ -10,7 +10,7 @@ const url = "http://127.0.0.1:4001";
 const start: Start = { start: "./bin/etcd -data-dir machine0 -name machine0", as: "machine0", url };
 const as03 = ["--compat", "0.3"];
 const expiration = "2013-12-04T12:01:21.874888581-08:00";
-/** Headers expected on every response of the keys API. */
+/** Headers expected on successful responses of the keys API. */
 const indexHeaders = {
   "Content-Type": "application/json",
   "X-Etcd-Index": /^\d+$/,

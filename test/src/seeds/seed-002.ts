@@ -8,7 +8,7 @@ import type { Chapter, Json, Run, Seed, Start, Step } from "./step.ts";
 const url = "http://127.0.0.1:4001";
 const start: Start = { start: "./etcd -d node0 -n node0", as: "node0", url };
 const expiration = "2013-12-04T12:01:21.874888581-08:00";
-/** Headers expected on every response of the keys API. */
+/** Headers expected on successful responses of the keys API. */
 const keyHeaders = {
   "Content-Type": "text/plain; charset=utf-8",
   "X-Etcd-Index": /./,

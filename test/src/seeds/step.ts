@@ -1,6 +1,6 @@
 /**
  * The types of this folder's tables. A document is a list of chapters, and a chapter starts servers and runs steps in
- * the document's order. Commands are copied verbatim from the document, and run by a shell unchanged.
+ * the document's order. Commands that the document prints are copied verbatim, and run by a shell.
  */
 
 /** A JSON value, as a document prints it. */
@@ -86,7 +86,7 @@ export interface Chapter {
   readonly title: string;
   /** Extra server flags that select the etcd release to emulate. The document's commands do not contain them. */
   readonly flags?: readonly string[];
-  /** An offset that is added to every v2 index in the document, because releases differ in how much they write before the first request. */
+  /** An offset that is added to the indexes in `json`, because releases differ in how much they write before the first request. */
   readonly shift?: number;
   /** Whether the chapter needs the certificates that the document's commands expect in `fixtures/ca`. */
   readonly hasCertificates?: boolean;

@@ -1,7 +1,7 @@
 /**
  * Runs well-behaved clients (`bystander.ts`) through disturbances: large deletes and revocations, pauses, slow and hung disks, restarts,
- * leadership transfers and maintenance. Beyond the clients' own checks, health probes must pass unless an election is due, and a write
- * may fail only if its own member is disturbed or may be cut off.
+ * leadership transfers and maintenance. Beyond the clients' own checks, health probes of undisturbed members must pass unless an election
+ * is due, and a write may fail only if its own member is disturbed or may be cut off.
  *
  * Deleting a key blocks its member for `deleteMs`, so that a few hundred keys stand for millions. Odd seeds have authentication on,
  * every fourth has a single member, and every fifth runs on a journal. With a witness there are two or four members, and half of them or

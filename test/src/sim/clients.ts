@@ -17,13 +17,13 @@ export interface Target {
   readonly step: number;
 }
 
-/** Sends the v3 requests of all simulated clients, and records them. */
+/** Sends the v3 requests of a schedule's steps, and records all of them except Defragment. */
 export class Clients {
   readonly #world: World;
   readonly #history: History;
   /** The highest revision that any client has seen. */
   latest = 1;
-  /** The highest revision that the observer (the watch on all keys) has received. Compactions stay below this revision. */
+  /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
   observed = 1;
 
   constructor(world: World, history: History) {

@@ -25,11 +25,11 @@ const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
 const meanGapsMs = [50, 100, 200, 400];
 const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
 
-/** The settings of a plan. Omitted ones are chosen at random. */
+/** The settings of a plan. `journal` and `witness` are off by default. */
 export interface PlanOptions {
   readonly seed: number;
   readonly seconds: number;
-  /** The number of hosts. If 0 or omitted, it is chosen at random from 1 to 7. */
+  /** The number of hosts. If 0 or omitted, the seed selects 1, 3, 5 or 7. */
   readonly hosts?: number;
   /** Whether the log is replicated through a journal in a database instead of Raft. */
   readonly journal?: boolean;

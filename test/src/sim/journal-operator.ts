@@ -87,7 +87,7 @@ class Schedule {
     this.#disturbedMs = Math.max(this.#disturbedMs, this.#nowMs + lastsMs);
   }
 
-  /** Lets time pass, and checks the invariants. Returns the number of servers that were found ready. */
+  /** Lets time pass, and checks the invariants. Returns the number of ready servers, or 0 if a fault is too recent to check. */
   async #check(afterMs: number): Promise<number> {
     await this.#checks.pass(afterMs);
     this.#checks.checkSafety();
@@ -149,7 +149,7 @@ class Schedule {
   }
 
   /**
-   * Clones the production database and one server as a staging environment. Then, at random, points the staging server at the
+   * Clones the production database and one server as a staging environment. Then points the staging server at the
    * production database by mistake.
    */
   async #clone(source: OperatedServer): Promise<void> {

@@ -23,7 +23,7 @@ import type { World } from "./world.ts";
 
 /** The PostgreSQL adapter's timeout, after which a statement's outcome is unknown. */
 const silenceMs = 3_000;
-/** The baseline fault rates: one statement in a hundred fails. */
+/** The baseline fault rates: one in a hundred statements, responses and hints is lost. */
 const calm: Weather = { lossShare: 10, duplicateShare: 0, delayMs: 0 };
 
 const unreachable: Excuse = {

@@ -1,6 +1,6 @@
 /**
- * Deliberate bugs that the simulation must detect. Each violates one guarantee, through the ports or on the path to the
- * clients, as a real bug in the member would.
+ * Deliberate bugs that the simulation must detect. Each violates one guarantee, through the ports, in the member itself or on
+ * the path to the clients, as a real bug would.
  */
 import type { RangeRequest, RangeResponse, WatchResponse } from "@etcd-ts/proto";
 import { type Backend, buckets, type Clock, type MemberPorts, type Random } from "@etcd-ts/server";
@@ -47,7 +47,7 @@ const timeToLivePath = "/etcdserverpb.Lease/LeaseTimeToLive";
 const watchPath = "/etcdserverpb.Watch/Watch";
 const consistentIndex = Uint8Array.from("consistent_index", (letter) => letter.charCodeAt(0));
 
-/** All deliberate bugs (mutations), each of which the checks must detect. */
+/** The deliberate bugs (mutations) that the checks of an ordinary schedule must detect. */
 export const mutations: readonly PinnedMutation[] = [
   {
     name: "the log is never synced",

@@ -1,6 +1,6 @@
 /**
- * The network between simulated members. Every message and request has a latency, and may be lost, duplicated or
- * delayed. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to one
+ * The network between simulated members. Messages and requests may be lost or delayed, and messages may also be
+ * duplicated. Each direction of a link can be cut separately. A member that is down receives nothing, and messages to one
  * process run never reach the next, except for replayed forwards. Messages are encoded and decoded, as on real streams.
  */
 

@@ -64,7 +64,10 @@ export class Operator {
     });
   }
 
-  /** Corrupts a host's data and checks whether it starts. Then replaces its drives and its member, whether or not it started. */
+  /**
+   * Corrupts a host's data and restarts it. Then replaces its drives and its member, whether or not it started. Does nothing
+   * while another job runs, or unless the host is one of at least three members.
+   */
   damage(index: number, placing: Placing): void {
     const { world, hosts } = this.#parts;
     if (this.busy || hosts.filter(({ wanted }) => wanted).length < 3 || !hosts[index]!.wanted) return;

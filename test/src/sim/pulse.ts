@@ -17,7 +17,7 @@ export class Pulse {
     this.#numbers = new Float64Array(memory);
   }
 
-  /** Signals progress at the simulated time `nowMs`. Called at the start of each event, of the final checks, and of each schedule. */
+  /** Signals progress at the simulated time `nowMs`. Called at the start of each event, and before a schedule's final checks. */
   beat(nowMs: number): void {
     this.#numbers[fields.beats]!++;
     this.#numbers[fields.nowMs] = nowMs;

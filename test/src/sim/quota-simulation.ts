@@ -1,7 +1,7 @@
 /**
  * Tests quotas under crashes, power cuts, partitions and snapshots. Clients put, delete, run nested transactions and revoke leases below
- * nested prefixes, while an operator changes one quota and some rate limits. After every response and every 20 ms, each member is
- * checked against its records:
+ * nested prefixes, while an operator changes one quota and some rate limits. Every 20 ms, each serving member is checked for the
+ * following. A member that has just sent a successful response is also checked for the first two.
  *
  * - The fixed quotas, which were set before the first write, are never exceeded.
  * - The usage that a member tracks equals the total size and number of its keys.

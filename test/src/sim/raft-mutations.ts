@@ -1,4 +1,4 @@
-/** Deliberate bugs in the Raft messages that members send or persist. See mutations.ts. */
+/** Deliberate bugs in how members handle Raft messages and forwarded proposals. See mutations.ts. */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import type { Member, MemberPorts, PeerNetwork, PeerReceiver } from "@etcd-ts/server";
 import { forwardTypes } from "@etcd-ts/server/testing";

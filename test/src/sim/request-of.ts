@@ -43,7 +43,7 @@ const farAhead = 100_000;
 export interface Seen {
   /** The highest revision that any client has seen. */
   readonly latest: number;
-  /** The highest revision that the observer (the watch on all keys) has received. Compactions stay below this revision. */
+  /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
   readonly observed: number;
 }
 

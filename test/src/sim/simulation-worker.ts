@@ -15,7 +15,7 @@ parentPort!.on("message", (job: Job) => {
 });
 
 async function run({ plan, mutation: name, detailed = false }: Job): Promise<Report> {
-  // Capture stack traces only when a failed schedule is rerun for debugging. In other runs they would slow down thousands of expected
+  // Capture stack traces only in a `detailed` job, which is for debugging. In other runs they would slow down thousands of expected
   // errors.
   Error.stackTraceLimit = detailed ? stackTraceLimit : 0;
   const mutation = [...mutations, endless].find((each) => each.name === name);

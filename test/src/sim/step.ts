@@ -29,7 +29,7 @@ export interface RangeSpec extends Span {
   readonly sortTarget: SortTarget;
 }
 
-/** A put; its value is unique to the step. */
+/** A put. Its value is unique to the step, or empty with `ignoreValue`. */
 export interface PutSpec {
   readonly kind: "put";
   readonly key: string;
@@ -115,7 +115,7 @@ export type WitnessSpec =
   | { readonly kind: "witnessWeather"; readonly lossShare: number; readonly delayMs: number; readonly forMs: number }
   | { readonly kind: "witnessSet" | "witnessRemove" };
 
-/** A step that requests a progress notification on every open watch. */
+/** A step that requests a progress notification on every open watch of its host. */
 export interface ProgressSpec {
   readonly kind: "progress";
 }

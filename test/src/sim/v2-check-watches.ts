@@ -1,8 +1,8 @@
 /**
  * Checks that v2 watches report every matching change once and in order. A long poll reports the first change at or after
  * `waitIndex`, and a stream reports all changes. As in etcd, a stream reports the removal of the watched node twice. Refreshes are
- * never reported. Hidden keys appear only in past events. A watch from a past index gets one event, even if it is a stream, or an
- * error if the index is too old.
+ * never reported. Changes to hidden keys below the watched key appear only as past events. A watch that matches a past event gets
+ * only that event, even if it is a stream. A watch from an index that is too old gets an error.
  */
 import { isAlike } from "./model/alike.ts";
 import { show } from "./model/answers.ts";

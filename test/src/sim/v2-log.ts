@@ -8,14 +8,14 @@ import type { V2Call, V2EventJson, V2History, V2NodeJson } from "./v2-history.ts
 /** The directory of client keys in the tree. */
 const namespace = "/1";
 
-/** A v2 index, and the time at which a client observed it. */
+/** A v2 index, and the time at which a client or a sample observed it. */
 interface Sighting {
   readonly at: number;
   readonly ms: number;
   readonly index: number;
 }
 
-/** The events of the v2 tree by index, and the time at which clients first observed each index. */
+/** The events of the v2 tree by index, and the time at which each index was first observed. */
 export class V2Log {
   readonly complaints: string[] = [];
   /**
@@ -53,7 +53,7 @@ export class V2Log {
     return this.#known[index] ?? { at: Number.POSITIVE_INFINITY, ms: Number.POSITIVE_INFINITY };
   }
 
-  /** Returns the highest v2 index that a client observed before the sequence number `at`. */
+  /** Returns the highest v2 index that a client or a sample observed before the sequence number `at`. */
   knownBefore(at: number): number {
     let low = 0;
     let high = this.#observations.length;

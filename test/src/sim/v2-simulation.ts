@@ -103,7 +103,7 @@ export class V2Simulation {
     return now === undefined ? [] : forgetIndexes(this.history, last, now);
   }
 
-  /** Counts the expired nodes that members still hold. Call it only while there are no faults. */
+  /** Counts the nodes that members still hold `overdueMs` after their expiration. Call it only while there are no faults. */
   overdue(): number {
     const { world, hosts } = this.#parts;
     const slowest = Math.min(

@@ -35,7 +35,7 @@ export interface V2WatchSpec {
   readonly back: number | undefined;
 }
 
-/** A burst of writes that overflows the event history. */
+/** A burst of writes. Several of them together overflow the event history. */
 export interface V2FloodSpec {
   readonly kind: "v2flood";
   readonly count: number;

@@ -4,8 +4,8 @@
  *
  * - a node's expiration is the receiving member's wall-clock time plus the requested TTL;
  * - no node expires before some wall clock has reached that time;
- * - once a leader has led for an election timeout past the expiration, and could commit in that time, no request that goes through
- *   the log finds the node.
+ * - once a leader has committed a request that was sent after the expiration, and has led for half an election timeout more, no
+ *   request that goes through the log finds the node.
  */
 import { show } from "./model/answers.ts";
 import type { V2Call, V2EventJson, V2History, V2Sample } from "./v2-history.ts";
@@ -91,7 +91,7 @@ export class V2Times {
     }
   }
 
-  /** Checks that no tree that was dumped while the cluster was free of faults contains an expired node. */
+  /** Checks that no tree that was dumped while the cluster was free of faults contains a node that expired more than `overdueMs` ago. */
   checkQuiet({ dumps }: V2History): void {
     for (const { calm, host, ms, root } of dumps) {
       if (!calm || root === undefined) continue;

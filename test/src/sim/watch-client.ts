@@ -30,7 +30,7 @@ export class WatchClient {
   readonly #parts: WatchClientParts;
   #stream: LocalStream<WatchRequest> | undefined;
   #life: Life | undefined;
-  /** A counter that identifies the current stream, so that late progress responses of an earlier stream can be ignored. */
+  /** A counter that identifies the current stream, so that late responses of an earlier stream can be ignored. */
   #opened = 0;
   #next: number;
   #taken = 0;

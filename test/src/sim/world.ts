@@ -26,7 +26,7 @@ export class World {
   readonly excuses = new Excuses();
   readonly #pulse: Pulse | undefined;
   #sequence = 0;
-  /** The number of timers that have fired, which measures a schedule's length. */
+  /** The number of events (steps of the clock to a due timer), which measures a schedule's length. */
   eventCount = 0;
   /** The simulated second whose events are being counted: its start time, and the total number of events before it. */
   #second = { fromMs: 0, before: 0 };

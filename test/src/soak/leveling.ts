@@ -11,7 +11,7 @@ export interface Trend {
   readonly isLevel: boolean;
 }
 
-/** Returns whether evenly spaced samples have leveled off. Growth of up to `noise` is tolerated. Too few samples count as not level. */
+/** Returns the trend of evenly spaced samples. Growth of up to `noise`, or up to 10%, counts as level. Too few samples do not. */
 export function trendOf(samples: readonly number[], noise: number): Trend {
   const third = Math.floor(samples.length / 3);
   const middle = meanOf(samples.slice(-2 * third, -third));

@@ -1,6 +1,6 @@
 /**
- * Rules for comments: every file starts with a comment, and no comment is a to-do note or commented-out code. Fenced examples in
- * doc comments are exempt, because they are documentation. A doc comment starts with what the thing does, returns or holds.
+ * Rules for comments: a source file starts with a comment, and no comment is a to-do note or commented-out code. Doc comments may
+ * contain code, as examples. A doc comment starts with what the thing does, returns or holds.
  */
 import ts from "typescript";
 import { type Finding, findingAt, isGenerated, isTest, type Rule, type Source } from "./source.ts";
@@ -64,7 +64,7 @@ const riddle = /^(what|who|whom|whose|whoever)$/i;
 
 /**
  * Requires every doc comment to start with what the thing does, returns or holds. It rejects a comment that starts with
- * "What" or "Who", or has fewer than five words.
+ * "What" or "Who", or has fewer than five words. Tests, generated files and comments that start with a tag are exempt.
  */
 export const contractRule: Rule = (source) => {
   if (isTest(source.path) || isGenerated(source.path)) return [];

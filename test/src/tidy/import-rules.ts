@@ -1,8 +1,8 @@
 /**
  * Enforces the layers of docs/architecture.md. Packages, and the folders of `packages/server/src`, import only lower layers. One
- * folder imports another only through its `index.ts`, and external modules (`node:*`, npm) are allowed only where listed. Tests
- * and `testing/` folders may also import their own level and more external modules, but never a higher level. Production code may
- * not import tests or `testing/` folders.
+ * folder imports another only through its `index.ts` (except `lib`), and external modules (`node:*`, npm) are allowed only where
+ * listed. Tests and `testing/` folders may also import their own level and more external modules, but never a higher level.
+ * Production code may not import tests or `testing/` folders.
  */
 import ts from "typescript";
 import {
@@ -28,7 +28,7 @@ const packageArrows: Readonly<Record<string, readonly string[]>> = {
   proxy: ["client", "wire", "proto", "server"],
   embedded: ["server", "client"],
   ctl: ["client", "wire", "proto", "bbolt", "data", "server"],
-  // The dashboard may import only types from the server and the client, because it runs in browsers.
+  // The dashboard runs in browsers, so it takes only types from the server and the client. This rule does not check that.
   dashboard: ["data", "server", "client"],
 };
 

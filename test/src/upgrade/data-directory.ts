@@ -1,6 +1,6 @@
 /**
- * Opens a data directory of an earlier release with the current build, and compares everything that a client can read before and
- * after the upgrade.
+ * Opens a data directory of an earlier release with the current build, and compares its keys, leases, v2 tree, alarms, members, users
+ * and roles before and after the upgrade.
  */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -138,7 +138,7 @@ async function logIn({ client }: Session): Promise<true> {
   return true;
 }
 
-/** Reads the member's state for comparison: everything that is unaffected by the one write that follows revision `newest`. */
+/** Reads the member's state for comparison. It reads only what is unaffected by the one write that follows revision `newest`. */
 async function readAll({ client, server, hasAuth }: Session, { compacted, newest }: Revisions): Promise<unknown> {
   const read = async (method: string, request: Message = {}) => ({
     ...(await client.call(method, request)),

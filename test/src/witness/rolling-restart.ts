@@ -6,7 +6,10 @@ import { withCluster } from "./with-cluster.ts";
 /** The election timeout. Without a leadership transfer, writes would pause for this long. Normal latency is well below half of it. */
 const electionMs = 5_000;
 
-/** Checks that no write fails or pauses during a rolling restart, and that the last member to restart survives a crash of the other. */
+/**
+ * Checks that no write fails or takes half an election timeout while a member shuts down, and that the last member to restart
+ * survives a crash of the other.
+ */
 export async function runRollingRestart(dir: string): Promise<string> {
   const flags = ["--witness-url", `file://${dir}`, "--election-timeout", String(electionMs)];
   const results: string[] = [];

@@ -73,7 +73,10 @@ export class OperatorWorld implements Surroundings {
     return await work;
   }
 
-  /** Records a violation for each backup or replica that wrongly reports itself healthy, and for each object that lacks encryption. */
+  /**
+   * Records a violation for each backup or replica that wrongly reports itself healthy. If the run uses encryption, also records
+   * one for each unencrypted object other than a heartbeat.
+   */
   async check(): Promise<void> {
     const green = this.sites.flatMap((site) => site.hosts.filter(isGreen).map((host) => ({ site, host })));
     for (const { site, host } of green) await this.#checkBackup(site, host);

@@ -162,7 +162,7 @@ export class ProcessEnd implements PeerNetwork {
     });
   }
 
-  /** Returns the first of a peer's URLs at which a process listens. */
+  /** Returns the first of a peer's URLs at which a process listens, or else its first URL. */
   #urlOf(id: bigint): string {
     const urls = this.#peers.get(id) ?? [];
     return urls.find((url) => this.#network.ends.has(url)) ?? urls[0] ?? "";

@@ -210,7 +210,10 @@ export class JoiningWorld implements HostSurroundings {
     return link;
   }
 
-  /** Reports a violation if a membership change loses the quorum or removes a live member, unless a fault was too recent to notice. */
+  /**
+   * Reports a violation if a membership change loses the quorum, or removes a live member that was not asked to leave. A change
+   * of connectivity within the last `noticeMs` excuses both.
+   */
   #checkChange(leader: Member, { removed, promoted }: { removed?: bigint; promoted?: bigint }): void {
     const sinceMs = this.clock.nowMs() - noticeMs;
     const isUp = (id: bigint) => id === leader.memberId || leader.cluster.connectionOf(id).isConnected;

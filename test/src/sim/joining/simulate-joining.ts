@@ -121,7 +121,7 @@ function createWorld(seed: number): JoiningWorld {
   return world;
 }
 
-/** Restarts stopped hosts, each with a chance of one in `startChance`, as an orchestrator does. */
+/** Restarts stopped hosts, as an orchestrator does: each with a chance of one in `startChance`, or one in 100 after a refusal. */
 function supervise({ hosts, strays, random }: JoiningWorld, startChance: number): void {
   for (const host of [...hosts, ...strays]) {
     if (host.disk.isOff) host.kill({ isPowerCut: true });

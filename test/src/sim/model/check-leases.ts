@@ -1,6 +1,6 @@
 /**
  * Checks that no lease expires before its TTL has passed since its last acknowledged renewal, even across crashes.
- * An expired or revoked lease cannot be listed, renewed or given keys. Once renewals stop, all leases expire and their keys are deleted.
+ * An expired or revoked lease cannot be listed, renewed or given keys. At the end, no key of a lease with a short TTL may remain.
  */
 import { textOf } from "../build-request.ts";
 import type { AnyCall, Call, History } from "../history.ts";

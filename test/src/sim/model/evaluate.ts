@@ -49,7 +49,7 @@ export function evaluateRange(state: State, request: RangeRequest): RangeAnswer 
   if (request.countOnly) return { kvs: [], more: false, count: all.length };
   const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
   const { sortOrder, sortTarget } = request;
-  // As in etcd, without a sort order, a non-key target sorts only the keys that remain after the limit.
+  // As in etcd, without a sort order, a non-key target sorts only the first `limit + 1` keys.
   const taken = sortOrder === SortOrder.NONE ? all.slice(0, limit + 1) : all;
   const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
   const ordered = taken

@@ -1,6 +1,6 @@
 /**
- * The faults and operator mistakes of the operations model. Faults last until `heal` is called, so they accumulate. An incident is
- * skipped in states in which no software could handle it safely; a comment at each skip gives the reason.
+ * The faults and operator mistakes of the operations model. Most faults last until `heal` is called, so they accumulate. An
+ * incident is skipped if the cluster lacks the feature that it needs, or in states in which no software could handle it safely.
  */
 import { formatId } from "@etcd-ts/server/testing";
 import type { Excuse } from "../excuses.ts";

@@ -1,5 +1,6 @@
 /**
- * The first check of the operations model: no acknowledged write disappears unless a command has announced the loss.
+ * The first check of the operations model: no acknowledged write disappears, unless a command has announced the loss or a
+ * `BlindSpot` explains it.
  *
  * Every write creates a key, so the keys of a member in revision order are its history. When a member acknowledges a write, its
  * history must contain all writes that were acknowledged before that write was sent. Otherwise the history has forked, and a

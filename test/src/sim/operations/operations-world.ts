@@ -57,7 +57,7 @@ export class OperationsWorld extends World implements Surroundings {
   readonly machines: Machine[] = [];
   /** The machines that are not part of production: clones, and the machines of other clusters. */
   readonly strangers: Machine[] = [];
-  /** The clones that started while their originals were unreachable, and so are treated as members that have moved. */
+  /** The clones whose originals were unreachable or not recorded in the membership when they started. They may take their place. */
   readonly unnoticedClones = new Set<Machine>();
   /** Number of times that each check and each command ran, by name. */
   readonly counts: Record<string, number> = {};

@@ -14,7 +14,7 @@ export interface Consultation {
 /** The kinds of action advised by `doctor` that change nothing in the cluster. */
 const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
 
-/** Runs every command that a diagnosis advises, except read-only ones. Ignores any condition that the advice puts on a command. */
+/** Runs the commands that a diagnosis advises, skipping read-only ones. Ignores any condition that the advice puts on a command. */
 export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
     // `doctor` advises a dry run and then a recovery. This operator already runs the dry run as a real recovery, so it skips the
