@@ -63,7 +63,7 @@ export type OpenMode = "read" | "write" | "create";
 /** Completion callback of a disk operation. Called once, possibly synchronously. */
 export type DiskDone = (error?: DiskError) => void;
 
-/** One open file. Positions and sizes are bytes from the start. Every method throws or reports a `DiskError`. */
+/** One open file. Positions and sizes are bytes from the start. A method that fails throws or reports a `DiskError`. */
 export interface DiskFile {
   /** The path with which the file was opened. Renaming the file does not update this field. */
   readonly path: string;

@@ -1,7 +1,7 @@
 /** The operations of a fake disk, the faults that its hooks may return, and the error thrown while its power is off. */
 import type { DiskErrorCode } from "../index.ts";
 
-/** One operation that changes the disk, as the fault and delay hooks see it. */
+/** One disk operation other than a read, as the fault and delay hooks see it. */
 export interface DiskOperation {
   readonly kind: "mkdir" | "rename" | "remove" | "syncdir" | "create" | "open" | "lock" | "close" | ContentsKind;
   readonly path: string;

@@ -1,5 +1,5 @@
 /**
- * An in-memory disk that loses unsynced data in a power cut. Every operation has a number and a line in the trace, so a
+ * An in-memory disk that loses unsynced data in a power cut. Every operation but a read has a number and a line in the trace, so a
  * test can compare the order of writes and syncs with a golden file, and cut the power before any of them.
  *
  * After `cutPower` or `cutPowerAt` this disk is off: asynchronous operations never complete, and synchronous ones throw

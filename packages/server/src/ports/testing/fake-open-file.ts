@@ -1,7 +1,7 @@
 /**
  * An open file of the fake disk. Writes are visible at once, and durable after a sync. A background sync covers the writes that
- * were made before it started. A failed write stores a random part of its data. As on Linux, a failed sync permanently loses the
- * unsynced data, so tests can detect code that relies on retrying a sync.
+ * were made before it started. An injected write error stores a random prefix of the data. As on Linux, a failed sync
+ * permanently loses the unsynced data, so tests can detect code that relies on retrying a sync.
  */
 import { assert } from "../../lib/assert.ts";
 import { joined } from "../../lib/bytes.ts";

@@ -21,7 +21,7 @@ type AlarmBackend = Pick<Backend, "put" | "delete" | "slice">;
 export class Alarms {
   readonly #backend: AlarmBackend;
   readonly #metrics: Metrics;
-  /** The active alarms, sorted by kind and then by when they were raised (by member ID after a restart). Never modified in place. */
+  /** The active alarms, sorted by kind and then by when they were raised (by member ID after `reload`). Never modified in place. */
   #active: readonly Readonly<AlarmMember>[] = [];
 
   /** Loads the alarms from the backend. Throws a `DecodeError` if a stored alarm cannot be decoded. */
@@ -69,7 +69,7 @@ export class Alarms {
     return raised;
   }
 
-  /** Returns the active alarms of a kind, or of all kinds for NONE. They are sorted by kind, then in the order they were raised. */
+  /** Returns the active alarms of a kind, or of all kinds for NONE. They are in the order that `#active` describes. */
   get(alarm: AlarmType): readonly Readonly<AlarmMember>[] {
     return alarm === AlarmType.NONE ? this.#active : this.#active.filter((one) => one.alarm === alarm);
   }

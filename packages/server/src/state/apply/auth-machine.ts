@@ -1,5 +1,5 @@
 /**
- * Applies auth entries (users and roles). Every member authorizes each entry against the state at apply time, because the
+ * Applies auth entries (users and roles). Every member checks the requester's permission at apply time, because the
  * requester may have lost the permission since the proposal.
  */
 import {

@@ -45,7 +45,7 @@ const describers: Readonly<Record<string, (raw: Uint8Array) => string>> = {
   lease_revoke: (raw) => fields([["ID", LeaseRevokeRequest.decode(raw).id]]),
 };
 
-/** Formats a request, given its protobuf field name (`put`, `delete_range`). Returns `""` for types that etcd does not log in detail. */
+/** Formats a request, given its protobuf field name (`put`, `delete_range`). Returns `""` for a type that is not in `describers`. */
 export function describeRequest(name: string, raw: Uint8Array): string {
   const describe = Object.hasOwn(describers, name) ? describers[name] : undefined;
   return cut(describe?.(raw) ?? "");

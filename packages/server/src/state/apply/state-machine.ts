@@ -255,7 +255,10 @@ export class StateMachine {
     this.#state.v2.stage();
   }
 
-  /** Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. */
+  /**
+   * Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. It is empty if
+   * `change` is undefined.
+   */
   applyChange({ change, witness, generation, legacy }: CommittedChange): Outcome {
     if (generation !== undefined) this.#state.membership.applyGeneration(generation);
     if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);

@@ -5,6 +5,8 @@
  *
  * Invariants: every change of a user or role, and disabling authentication, increments the auth revision; a rejected request changes
  * nothing. While authentication is enabled, there is a user `root` with the role `root`. Source: etcd's server/auth.
+ *
+ * The exception is `settlePassword`, which stores a hash that this member computed, after the entry and without a new revision.
  */
 import { authpb, EMPTY_BYTES, type EtcdErrorCode } from "@etcd-ts/proto";
 import { compareBytes, equalBytes } from "../../lib/bytes.ts";
@@ -116,7 +118,7 @@ export class AuthStore {
     this.#changed();
   }
 
-  /** Adds a user with a password hash. A user without one cannot log in, but can authenticate with a certificate. */
+  /** Adds a user with a password hash. A `noPassword` user cannot log in, but can authenticate with a certificate. */
   addUser(name: string, { password, noPassword }: { password: StoredPassword; noPassword: boolean }): AuthRefusal {
     if (name === "") return "userEmpty";
     if (this.#users.get(name) !== undefined) return "userAlreadyExist";

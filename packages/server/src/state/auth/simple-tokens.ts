@@ -64,7 +64,7 @@ export class SimpleTokens {
     return this.#tokens.size;
   }
 
-  /** Returns whether this member has recorded the token, which may have expired since. */
+  /** Returns whether the table still holds the token, even if it has expired or `forget` has invalidated it. */
   has(token: string): boolean {
     return this.#tokens.has(token);
   }

@@ -3,7 +3,7 @@
  * new leader.
  *
  * A renewal does not reorder a queue: the lease is rescheduled when its old due time comes. So a renewal costs a few
- * assignments for any number of leases, and each lease is moved at most once per TTL. Work per call is bounded.
+ * assignments for any number of leases, and a live lease is moved at most twice per TTL. Work per call is bounded.
  */
 import { PlacedHeap } from "../../lib/placed-heap.ts";
 import { type CheckpointItem, type DueItem, fullMs, type Lease } from "./lease.ts";

@@ -5,7 +5,7 @@
  * the store together with everything else that the entry changes. Expiry times are volatile, and only the leader tracks them. The
  * lessor only reports expired leases, and their revocation goes through the log.
  *
- * Invariants: a lease lives at least as long as its TTL, even across restarts and leader changes; an expired lease is never
+ * Invariants: a lease never expires before its TTL is over, even across restarts and leader changes; an expired lease is never
  * renewed (etcd-io/etcd#14758, #20615), so no client holds a renewal for a lease whose revocation is in progress.
  */
 import { assert } from "../../lib/assert.ts";
@@ -265,7 +265,7 @@ export class Lessor {
   }
 
   /**
-   * Returns whether a lease exists and its TTL is too short to be checkpointed. The renewal of such a lease cannot be affected by
+   * On the leader, returns whether a lease exists and is never checkpointed. The renewal of such a lease cannot be affected by
    * a checkpoint that is not applied yet.
    */
   isShort(id: bigint): boolean {
@@ -341,7 +341,7 @@ function declareLeaseMetrics(metrics: Metrics): LeaseMetrics {
 }
 
 /**
- * Postpones expiries so that at most `perSecond` leases expire in any second. A leader change restarts every countdown, so leases
+ * Postpones expiries so that at most `perSecond` leases expire in each whole second. A leader change restarts every countdown, so leases
  * with the same TTL would expire together, and their revocations would crowd out other requests. Postponing is safe, because a TTL
  * is only a minimum lifetime.
  */

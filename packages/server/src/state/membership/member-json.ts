@@ -47,7 +47,7 @@ export function decodeMember(bytes: Uint8Array, id: bigint): Parsed<ReadonlyMemb
   return context.ok ? { ok: true, value: context.value.member } : context;
 }
 
-/** Decodes the context of a change. `id` is the change's node ID, which is used if the context has none. */
+/** Decodes the context of a change. `id` is the change's node ID. A different, nonzero ID in the context is an error. */
 export function decodeConfigChangeContext(bytes: Uint8Array, id: bigint): Parsed<ConfigChangeContext> {
   const text = new TextDecoder().decode(bytes);
   const fields = parseObject(text);

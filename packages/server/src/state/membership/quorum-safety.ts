@@ -1,6 +1,6 @@
 /**
  * The checks of `--strict-reconfig-check`, which reject a change that would leave too few started members for a quorum. A member
- * counts as started when it has published its name. The leader checks before it proposes a change, not when it applies one.
+ * counts as started when it has published its name. A member checks before it proposes a change, not when it applies one.
  */
 import type { ReadonlyMember } from "./member-json.ts";
 

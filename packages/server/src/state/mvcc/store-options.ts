@@ -16,7 +16,7 @@ export interface StoreOptions {
   readonly cacheBytesMax?: number;
   /** Pause between two batches of a compaction. Default 2 ms. */
   readonly compactionPauseMs?: number;
-  /** The number of changes that a compaction processes between two pauses. Default 1000. */
+  /** The number of records that a compaction deletes between two pauses. Default 1000. */
   readonly compactionBatchMax?: number;
   /**
    * If true, a compaction is recorded, but does not run until `runDeferredCompaction` is called or the store is next opened. Use

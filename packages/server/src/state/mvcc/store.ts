@@ -144,7 +144,7 @@ export class MvccStore {
     this.#compactor.resume();
   }
 
-  /** The revision of the last write transaction. */
+  /** The revision of the last change or revision bump; 1 for an empty store. */
   get currentRevision(): number {
     return this.#revision;
   }

@@ -2,7 +2,7 @@
 import type { Metrics } from "../../ports/index.ts";
 import type { QuotaStore } from "./quota-store.ts";
 
-/** Declares the quota and rate limit gauges, which are computed at each scrape. */
+/** Declares the quota and rate limit metrics, which are computed at each scrape. */
 export function declareQuotaMetrics(metrics: Metrics, { prefixes, rateLimits }: QuotaStore): void {
   const share = (used: number, limit: number) => (limit === 0 ? 0 : used / limit);
   const utilizations = () =>

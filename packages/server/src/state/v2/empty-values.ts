@@ -9,8 +9,8 @@ const backslash = 0x5c;
 const valueField = new TextEncoder().encode('"value":');
 
 /**
- * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Input that is not valid
- * JSON stays invalid.
+ * Returns a copy of the JSON in which the string in every `value` field is replaced by an empty string. Damage outside these
+ * strings is copied unchanged.
  */
 export function withEmptyValues(json: Uint8Array): Uint8Array {
   const kept: Uint8Array[] = [];

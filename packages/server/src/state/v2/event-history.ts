@@ -93,7 +93,7 @@ export class EventHistory {
 
   /**
    * Returns the first event at or after `index` that matches the scope, or undefined if there is none yet. Returns a failure if
-   * `index` has already been cleared from the history.
+   * `index` has already been cleared from the history, except under the rules of 0.2.
    */
   find(index: number, scope: WatchScope): V2Event | V2Failure | undefined {
     if (index < this.#firstIndex && scope.rules !== "0.2") return cleared(this.#firstIndex, index);

@@ -27,7 +27,7 @@ export interface V2Event {
   readonly refresh: boolean;
   /** Whether an update kept the file's previous value, which happens only with 0.2 semantics. This field is not stored. */
   readonly keptValue?: boolean;
-  /** True if the event's values were dropped from memory and must be read from the backend. Set only inside `EventHistory`. */
+  /** True if the event's values were dropped from memory and must be read from the backend. Only events held by `EventHistory` have it. */
   readonly lacksValues?: true;
   /** The v2 index after the operation: for a change, the index of that change, and for a read, the latest index. */
   readonly storeIndex: number;

@@ -45,7 +45,7 @@ export interface NodeView {
   readonly dir: boolean;
   /** The expiry time in Unix nanoseconds; 0 for no expiry. */
   readonly expiration: bigint;
-  /** The remaining TTL in seconds, rounded up; 0 if there is none or it has expired. */
+  /** The remaining TTL in seconds, rounded up; 0 if there is none, and 0 or negative once it has expired. */
   readonly ttl: number;
   readonly nodes: readonly NodeView[] | undefined;
   readonly modifiedIndex: number;
@@ -63,7 +63,7 @@ export interface ViewOptions {
 
 const nanosPerSecond = 1_000_000_000n;
 
-/** Returns the seconds until `expiration`, rounded up; negative once it is more than a second past. */
+/** Returns the seconds until `expiration`, rounded up; 0 if there is none, and negative once it is at least a second past. */
 export function secondsLeft(expiration: bigint, nowNs: bigint): number {
   if (expiration === 0n) return 0;
   const left = expiration - nowNs;

@@ -40,7 +40,7 @@ const none = -1;
 /** Options for writing a v2 snapshot, such as the statistics to include and the release that will read it. */
 export interface TreeReader {
   readonly stats?: V2Stats;
-  /** The etcd release that will read the snapshot. If absent, the snapshot is written for any release that supports the v2 API. */
+  /** The etcd release that will read the snapshot. If absent, the snapshot is written for `newestVersion`. */
   readonly release?: string | undefined;
   /** Maximum total size in bytes of the events to write, counted from the newest. If absent, the whole history is written. */
   readonly historyBytesMax?: number;
@@ -85,7 +85,7 @@ export function* storedKeysPieces(view: TreeView, stats?: V2Stats): Generator<Ui
   });
 }
 
-/** The release for which a snapshot is written by default: the last one that supports v2. */
+/** The release for which a snapshot is written if the caller names none. */
 const newestVersion = "3.4.0";
 const membersName = nameJsonOf(namespaces.members);
 const versionName = nameJsonOf("/version");
@@ -158,7 +158,7 @@ class StoredTree {
     }
   }
 
-  /** Returns the root. Call it after all records have been added. */
+  /** Returns the root. Call it after `load` has finished. */
   root(): SnapshotNode {
     assert(this.#count > 0, "v2: the store holds no tree");
     return this.#node(0);

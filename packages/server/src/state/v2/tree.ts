@@ -79,7 +79,7 @@ interface Making {
 const nothing: readonly TreeNode[] = [];
 const readOnlyPaths: ReadonlySet<string> = new Set(["/", namespaces.members, namespaces.keys]);
 /**
- * The earliest valid expiration: the start of the year 2000, in Unix nanoseconds. An earlier value means no expiration, because
+ * The earliest valid expiration: the start of the year 2000, in Unix nanoseconds. For a new node, an earlier value means none, because
  * old logs use such values for an unset time.
  */
 const expirationMin = 946_684_800_000_000_000n;

@@ -81,7 +81,7 @@ class Path {
 
 const nothingShared = new SharedPrefix();
 
-/** The in-memory index from each key to its revisions. All methods are synchronous, and no result refers to the index's internal memory. */
+/** The in-memory index from each key to its revisions. All methods are synchronous, and later changes do not alter a returned key. */
 export class KeyIndex {
   #root: Node = new Leaf();
   readonly #histories = new HistoryPool();

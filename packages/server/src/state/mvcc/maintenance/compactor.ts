@@ -28,7 +28,7 @@ export interface CompactorParts {
   readonly meta: MetaBucket;
   readonly pins: Pins;
   readonly metrics: StoreMetrics;
-  /** Receives a hash from every compaction that is not interrupted. */
+  /** Receives a hash from every compaction that is not interrupted, deferred or part of a backlog (see `hashedBacklogMax`). */
   readonly hashes: CompactionHashes;
 }
 
@@ -61,7 +61,7 @@ const hashedBacklogMax = 3;
 
 interface Job {
   readonly revision: number;
-  /** The revision of the previous compaction; undefined if this compaction is being resumed after a restart. */
+  /** The revision of the previous compaction; undefined if `runScheduled` started this compaction, as after a restart. */
   readonly previous: number | undefined;
   readonly startedMs: number;
   /** The key at which compaction of the key index resumes; undefined once the index is done and only the records are left to delete. */
@@ -120,7 +120,10 @@ export class Compactor {
     return scheduledCompaction > finishedCompaction ? this.#enqueue(scheduledCompaction, undefined) : Promise.resolve();
   }
 
-  /** Starts a compaction. Resolves when the dropped records are durably deleted, and rejects if it is stopped earlier. */
+  /**
+   * Starts a compaction. Resolves when the dropped records are durably deleted, and rejects if it is stopped earlier. With
+   * `isDeferred`, it only schedules the compaction, and resolves at once.
+   */
   compact(revision: number): Promise<void> {
     assert(revision > this.#compactRevision, "a compaction does not go forward");
     const previous = this.#compactRevision;

@@ -1,6 +1,6 @@
 /**
  * Computes the result of the Hash RPC: a CRC32C over the whole backend as of one commit. It covers each bucket in name order,
- * first the bucket's name and then its keys and values. It skips the applied log position, which changes with every entry. As in
+ * first the bucket's name and then its keys and values. It skips the applied log position and the other keys in `unhashed`. As in
  * etcd, the hash depends on the compaction's progress, and includes leases, users and roles, members, alarms and the v2 tree.
  */
 

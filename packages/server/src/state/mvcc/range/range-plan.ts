@@ -3,8 +3,8 @@
  * how to filter and sort them. The rules, including their oddities, are etcd's:
  *
  * - a revision of 0 or less means the current revision; a future or compacted revision is an error;
- * - filters and sorting come before the limit, but a target other than KEY without an order is sorted ascending *after* the limit
- *   has been applied in key order;
+ * - filters and sorting come before the limit, but without an order or a filter, a target other than KEY sorts (ascending) only the
+ *   first `limit + 1` keys in key order;
  * - an unknown order, which 3.4 accepts, means key order for every target;
  * - the count is the number of keys in the interval, ignoring filters and limit; with `count_only`, nothing else is computed.
  */

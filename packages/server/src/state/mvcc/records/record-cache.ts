@@ -1,7 +1,7 @@
 /**
  * A direct-mapped cache of recently read or written records, limited in bytes. A record's slot is its revision modulo the table
- * size, and a new record evicts the one in its slot. Consecutive revisions have different slots, so all the newest records are
- * cached. There is no LRU list to update, so a miss is as cheap as a hit. The table doubles on a collision, up to its maximum
+ * size, and a new record evicts the one in its slot. Consecutive revisions have different slots, so the newest records rarely
+ * collide. There is no LRU list to update, so a miss is as cheap as a hit. The table doubles on a collision, up to its maximum
  * size. At the byte limit, slots are evicted round robin.
  */
 

@@ -83,7 +83,7 @@ function isRead({ requestRange, requestTxn }: RequestOp): boolean {
 /**
  * Runs the operations of a transaction's branch, and collects their encoded ResponseOps. Every member does this for every
  * transaction, including during WAL replay, so a response that exhausted memory would crash all members repeatedly. Therefore, no
- * more key-values are read or kept once the response exceeds `responseBytesMax`. The remaining writes still run, and, as in etcd,
+ * more ranges are read or key-values kept once the response exceeds `responseBytesMax`. The remaining writes still run, and, as in etcd,
  * the client gets an error that the response is too large.
  */
 class TxnReply {

@@ -49,7 +49,7 @@ function collect(operations: readonly RequestOp[], options: CheckOptions): Writt
   return written;
 }
 
-/** Adds the keys that both branches of a nested transaction write to `written`. Returns false if a key would be written twice. */
+/** Adds the keys that either branch of a nested transaction writes to `written`. Returns false if a key would be written twice. */
 function addNested(written: Written, success: Written, otherwise: Written): boolean {
   let free = true;
   success.puts.scan({ start: firstKey }, (key) => {

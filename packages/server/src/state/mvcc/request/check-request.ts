@@ -5,7 +5,7 @@ import { type Failure, failure } from "../failure.ts";
 const sortOrders = new Set<number>(Object.values(SortOrder));
 const sortTargets = new Set<number>(Object.values(SortTarget));
 
-/** Validation settings that differ between etcd releases. */
+/** Validation settings: a limit, and the rules that differ between etcd releases. */
 export interface CheckOptions {
   /** Maximum number of compares, and of operations per branch, in one transaction. etcd's `--max-txn-ops`, default 128. */
   readonly maxTxnOps?: number;

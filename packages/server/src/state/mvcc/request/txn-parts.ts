@@ -72,7 +72,7 @@ export class RangeDeferral {
 
   /**
    * Returns a range request that, if it runs after the transaction, gives the same result as `request` does within the
-   * transaction. Returns undefined if the transaction writes to the range both before and after `request`.
+   * transaction. Returns undefined if the transaction may write to the range both before and after `request`.
    */
   equivalentOf(request: RangeRequest): RangeRequest | undefined {
     if (request.revision > 0) return request;

@@ -1,7 +1,7 @@
 /**
  * Protects the history from compaction for watchers that are behind because of a large revision, until they have caught up. A
  * compaction takes effect at once for all other reads, but deletes its records only after these watchers have read them. A watcher
- * loses its pin if a compaction has waited for it for a minute, or if its client has read nothing for a few seconds.
+ * loses its pin if a compaction has waited for it for a minute, or is waiting while its client has read nothing for a few seconds.
  */
 import type { Clock, Timer } from "../../../ports/index.ts";
 import type { WatchHistory } from "./watch-history.ts";

@@ -203,7 +203,7 @@ export class HubStream implements WatchStream, WatcherStream {
   }
 
   enqueue(watcher: Watcher, event: SharedEvent): void {
-    // Create an array of exactly one item, because a push onto an empty array allocates room for 17. Only a slow client ever has a
+    // Create an array of exactly one item, because a push onto an empty array allocates room for 17. Most watchers do not get a
     // second pending event.
     if (watcher.pending.length === 0) watcher.pending = [event];
     else watcher.pending.push(event);

@@ -1,5 +1,5 @@
 /**
- * Maps key intervals to sets of values (their "members"), and finds the intervals that contain a key in O(log n + found).
+ * Maps key intervals to sets of values (their "members"), and finds the intervals that contain a key in O(log n) each.
  *
  * It is a treap ordered by (start, end), in which every node stores the highest end in its subtree. Priorities come from a fixed
  * pseudo-random sequence, not from the keys, so that no insertion order makes the tree deep. Members of equal intervals share one

@@ -1,5 +1,5 @@
 /**
- * The output side of one watch stream. Responses with events go through the shared writer, and all other responses are passed to
+ * The output side of one watch stream. Responses with events go through the shared writer or `pieces`, and all others are passed to
  * the sink directly. While the sink is paused, no events are written. The few responses to requests are still sent, in order,
  * except that they wait while a large revision is being sent.
  */

@@ -16,7 +16,7 @@ export interface WatchHistory {
    * Returns whole revisions from `fromRevision` to `toRevision` inclusive, oldest first and without a gap. It returns
    * about `limit` events or fewer, but at least one revision if any exists. A revision too large to read at once is
    * returned alone and without events: read it with `eventsFrom`. `fromRevision` must not be below the compacted
-   * revision or a pinned one, and `toRevision` not above the current one.
+   * revision unless it is pinned, and `toRevision` not above the current one.
    */
   history(fromRevision: number, toRevision: number, limit: number): readonly RevisionEvents[];
   /** Returns the events of one revision from position `sub` on. They are read lazily, so iterate immediately. Stopping early is fine. */

@@ -7,7 +7,7 @@
  * never held in memory.
  *
  * Guarantee: each watcher gets every event that matches its range and filters from its start revision on, exactly once, in order,
- * and grouped by revision. Otherwise, it gets an explicit cancellation with the compacted revision.
+ * and grouped by revision. Otherwise, it gets an explicit cancellation, with the compacted revision or `revisionTooLarge`.
  */
 import { assert } from "../../../lib/assert.ts";
 import { keyString } from "../../../lib/key-string.ts";

@@ -15,7 +15,7 @@ export interface WatchRequest {
   readonly fragment: boolean;
 }
 
-/** The error messages for rejected watches, as in etcd. */
+/** The error messages for rejected watches. The first three are etcd's. */
 export const watchRefusals = {
   emptyRange: "mvcc: watcher range is empty",
   duplicateId: "mvcc: duplicate watch ID provided on the WatchStream",

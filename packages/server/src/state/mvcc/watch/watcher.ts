@@ -2,7 +2,7 @@
  * The state of one watch on one stream. It is plain data, which `HubStream`, `WatchHub` and `CatchUp` change.
  *
  * A watcher is in one of three states. Synced: the hub passes it every new event. Lagging: it has missed events, and reads them
- * from the history. Ended: its position was compacted, and only its ID is still in use.
+ * from the history. Ended: it was cancelled, or its position was compacted and only its ID is still in use.
  *
  * Invariant: every event in the watcher's range from its start revision up to, but excluding, `position` has been delivered. No
  * event from `position` on has been delivered, except to a synced watcher, whose `position` may lag behind its deliveries.
@@ -12,7 +12,7 @@ import { type EventType, eventTypes } from "../stored-event.ts";
 import type { SharedEvent } from "./shared-event.ts";
 import type { WatchedRange } from "./watched-range.ts";
 
-/** A watcher is synced (receives new events), lagging (reads the history) or ended (by a compaction). */
+/** A watcher is synced (receives new events), lagging (reads the history) or ended (by a compaction or a cancellation). */
 export const watcherStates = { synced: "synced", lagging: "lagging", ended: "ended" } as const;
 /** One of the values of `watcherStates`. */
 export type WatcherState = (typeof watcherStates)[keyof typeof watcherStates];
@@ -60,7 +60,7 @@ export interface WatcherStream {
   sendShare(watcher: Watcher, share: RevisionShare, onSent: () => void): number;
   /** Stops sending the large revision that is in progress, because that revision has been compacted. */
   abortShare(): void;
-  /** Ends a watcher whose start revision is compacted, and notifies the client. Its ID stays in use until it is cancelled. */
+  /** Ends a watcher whose position is compacted, and notifies the client. Its ID stays in use until it is cancelled. */
   endCompacted(watcher: Watcher): void;
 }
 

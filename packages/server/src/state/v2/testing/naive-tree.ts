@@ -1,6 +1,6 @@
 /**
  * A naive v2 tree: a list of nodes by path, searched linearly, with one function per operation. It follows the API's
- * contract, and shares nothing with the real tree.
+ * contract, and shares only the path functions with the real tree.
  */
 import type { Request } from "@etcd-ts/proto";
 import { cleanPath, parentPath } from "../paths.ts";
