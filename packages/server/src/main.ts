@@ -1,6 +1,7 @@
 /**
  * The `etcd` process: reads its configuration, starts the server, stops it on SIGTERM or SIGINT. Exit codes: 0 after a
- * graceful shutdown, 1 when it could not start or continue, 2 for a mistyped command line and after SIGQUIT.
+ * graceful shutdown, 1 when it could not start or continue and after a second signal, 2 for a mistyped command line
+ * (1 with `etcd gateway`) and after SIGQUIT.
  */
 import type { EventEmitter } from "node:events";
 import { existsSync, readFileSync } from "node:fs";

@@ -2,7 +2,7 @@
  * An ordered map from byte strings to values: a list of sorted chunks of bounded length, so that a lookup is two binary
  * searches and an insertion moves at most one chunk. Ascending insertion, the common case of revisions, only appends.
  *
- * Invariants: chunks are never empty (except in an empty map), each is sorted, and each sorts before the next. Keys are
+ * Invariants: chunks are never empty (an empty map has none), each is sorted, and each sorts before the next. Keys are
  * kept as given: the caller does not change them afterwards. Copies share their chunks; a map copies a shared chunk
  * before it changes it.
  */

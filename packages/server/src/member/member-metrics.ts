@@ -1,4 +1,4 @@
-/** The `etcd_server_*` and related metrics that the member updates, with etcd's names and meanings. */
+/** The `etcd_server_*` and related metrics that the member updates. All but `etcd_ts_*` have etcd's names and meanings. */
 import type { Metrics } from "../ports/index.ts";
 
 /** The member state that gauges read at scrape time. */

@@ -257,7 +257,7 @@ export class Member implements MemberCore {
     return this.#lifecycle.publish(clientUrls);
   }
 
-  /** Transfers leadership if this member is the leader. Call it before disconnecting clients, so that they find a leader elsewhere. */
+  /** Hands over leadership, if any, and the services' work. Call it before disconnecting clients, so that they find a leader elsewhere. */
   handOver(): Promise<void> {
     return this.#lifecycle.handOver();
   }

@@ -1,6 +1,6 @@
 /**
  * The replicated log, as the rest of the member sees it. The member proposes entries and requests read indexes through
- * `ReplicatedLog`, and receives committed entries, read indexes and snapshots as a `LogConsumer`. `raft/raft-replica.ts` is the
+ * `ReplicatedLog`, and receives committed entries, read indexes and snapshots as a `LogConsumer`. `raft/raft-replica.ts` is the Raft
  * implementation; operations that exist only under Raft are in `raft/raft-control.ts`.
  */
 
@@ -25,7 +25,7 @@ export interface LogConsumer {
   appliedIndex(): number;
   /** Applies committed entries. Each is delivered exactly once, in index order, unless an installed snapshot covers it. */
   apply(entries: readonly Entry[]): void;
-  /** Returns a promise if the last `apply` has not finished. Nothing is delivered until it resolves; a rejection is fatal. */
+  /** Returns a promise if the last `apply` has not finished. No entries are delivered until it resolves; a rejection is fatal. */
   paused?(): Promise<void> | undefined;
   /** Receives the results of `ReplicatedLog.requestReadIndex`. */
   confirmReads(states: readonly ReadState[]): void;

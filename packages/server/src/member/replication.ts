@@ -42,7 +42,7 @@ export interface ClusterOperations {
   readonly witness?: WitnessLink;
   /** The relay for requests between members. Absent if members reach each other at their peer URLs. */
   readonly relay?: PeerRelay;
-  /** Sets the handler that is offered each peer request first. The handler returns undefined for a request that it does not serve. */
+  /** Sets the handler that is offered peer requests first, except those for a snapshot. It returns undefined for one it does not serve. */
   serve(handler: (request: PeerRequest) => Promise<PeerResponse> | undefined): void;
   /** Returns the median latency of this member's last WAL fsyncs, if there are enough samples. Absent if the member has no WAL. */
   fsyncMs?(): number | undefined;
@@ -63,7 +63,7 @@ export interface ClusterOperations {
   readonly tokenDigests?: TokenDigests;
 }
 
-/** The running replication of one member. `Lifecycle` calls these methods in the order in which they are listed. */
+/** The running replication of one member. `Lifecycle` calls the methods from `start` on in the order in which they are listed. */
 export interface Replication {
   readonly cluster: ClusterOperations;
   readonly peerHashes: PeerHashes;

@@ -3,7 +3,7 @@
 import { assert } from "../lib/assert.ts";
 import type { PeerRequest, PeerResponse } from "../ports/index.ts";
 
-/** Background work of a member. Each hook is called on all services, in the order in which they were added. */
+/** Background work of a member. The services' hooks are called in the order in which the services were added. */
 export interface Service {
   /** Called when the member begins to run. There may be no leader yet. */
   start?(): void;

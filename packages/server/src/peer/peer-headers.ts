@@ -48,7 +48,7 @@ export function requestHeaders(self: PeerIdentity): Record<string, string> {
   };
 }
 
-/** Returns the headers that every response carries. */
+/** Returns the headers of every response except that to a probe. */
 export function responseHeaders(self: PeerIdentity): Record<string, string> {
   const version = { "X-Server-Version": self.version, [releaseHeader]: self.version };
   return { "X-Etcd-Cluster-ID": formatId(self.clusterId), ...version, ...ownExtensions, ...senderHeaders(self) };

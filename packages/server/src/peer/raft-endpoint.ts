@@ -1,6 +1,7 @@
 /**
  * The server side of the peer protocol: streams, posted messages, snapshots, and probes. All other requests
- * are passed to the member. Every refusal has etcd's status and text; each is logged once per member and reason.
+ * are passed to the member. A refusal that etcd also makes has etcd's status and text. The refusal of a sender or of its Raft message is
+ * logged once per member and reason.
  */
 import { DecodeError } from "@etcd-ts/proto";
 import type { Message } from "@etcd-ts/raft";

@@ -1,6 +1,6 @@
 /**
  * Identifies the release that one peer runs. The headers of a connection usually name it. The first etcd-ts release (commit
- * 0d187ec) sends the same headers as Go etcd, so a peer with those headers is probed on every new stream. The probe tells the two
+ * 0d187ec) sends the same headers as Go etcd, so a peer with one of its versions is probed on every new stream. The probe tells the two
  * apart, because only the response of etcd-ts names a snapshot format.
  */
 import type { Clock, LinkHeaders, PeerRelease, Timer } from "../ports/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Keeps one kind of stream from a peer open: requests it, reads its messages, and reconnects with backoff when it ends. An error is logged
- * only if it differs from the previous one.
+ * Keeps one kind of stream from a peer open: requests it, reads its messages, and reconnects with backoff when it ends. `PeerStatus` logs
+ * an error only if it differs from the previous one.
  */
 import type { Message } from "@etcd-ts/raft";
 import type {

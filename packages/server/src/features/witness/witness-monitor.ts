@@ -136,7 +136,7 @@ export class WitnessMonitor {
   }
 
   /**
-   * Reads the token of another member, which that member needs for its `StoreComparison`. Resolves with undefined if this member
+   * Returns the checksum of another member's token, for that member's `StoreComparison`. Resolves with undefined if this member
    * cannot use the witness store.
    */
   async readToken(memberId: bigint): Promise<Uint8Array | undefined> {

@@ -25,7 +25,7 @@ export const witnessRoutes = {
 /** The name of a route in `witnessRoutes`. */
 export type WitnessRoute = keyof typeof witnessRoutes;
 
-/** The HTTP statuses of the routes. `pending`: repeat the request. `unable`: the receiver cannot use the sender's witness. */
+/** The HTTP statuses of the routes. `pending`: repeat the request. `unable`: the receiver cannot use the witness, or is stopping. */
 export const statuses = { ok: 200, pending: 202, unknownRoute: 404, unable: 503 } as const;
 
 /** Sends a request to a peer. Resolves with undefined if it fails or times out. */

@@ -31,7 +31,7 @@ export interface WitnessOptions {
 
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
 
-/** The service that manages the witness of a member's cluster. It does nothing while no witness is set. */
+/** The service that manages the witness of a member's cluster. While no witness is set, it only tries to set that of `--witness-url`. */
 export class Witness implements Service {
   readonly #member: Member;
   /** The link to Raft; undefined with a journal. */

@@ -60,7 +60,7 @@ export class ChangeProposals {
     });
   }
 
-  /** Retries the proposal until the Raft core accepts it or the request times out. */
+  /** Retries the proposal until the Raft core accepts it, the request times out, or the change is no longer wanted. */
   #propose(change: PendingChange): void {
     const { pending } = this.#core.requests.proposer;
     const { clock } = this.#core.local.ports;

@@ -51,7 +51,7 @@ export class Isolation {
     return typeof unapplied === "string" || unapplied.some(changesAuth);
   }
 
-  /** Enters isolation and returns true. Returns false if the member has never served, or if its auth state may be stale. */
+  /** Enters isolation and returns true. Returns false if the member has never served, has no cluster version, or may have stale auth. */
   begin(): boolean {
     const { memberId, membership, raftLog, log, appliedIndex } = this.#parts;
     const hasServed = (membership.member(memberId)?.clientUrls.length ?? 0) > 0;

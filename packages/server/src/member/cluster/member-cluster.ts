@@ -162,7 +162,7 @@ export class MemberCluster {
     if (this.#parts.core.local.options.forceNewCluster !== true) this.#leaveIfRemoved();
   }
 
-  /** Cancels the election, version and removal timers. Messages still arrive until the network is closed. */
+  /** Cancels the election, version and removal timers, and stops the witness link. Messages still arrive until the network is closed. */
   stop(): void {
     this.#firstElection.stop();
     this.#earlyElection.stop();
@@ -172,7 +172,7 @@ export class MemberCluster {
     this.#removal?.cancel();
   }
 
-  /** Sets the handler that is offered each request on the peer port first, before the built-in handlers. */
+  /** Sets the handler that is offered each request on the peer port, except a snapshot request, before the built-in handlers. */
   serve(handler: MemberPeers["handler"]): void {
     this.#peers.handler = handler;
   }

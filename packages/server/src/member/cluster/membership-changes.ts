@@ -214,7 +214,7 @@ export class MembershipChanges {
     return this.#parts.membership.voters.length - this.#unconnected().length;
   }
 
-  /** Returns the IDs of the voters that have not been connected for `healthIntervalMs`. */
+  /** Returns the IDs of the other voters that are not connected, or have been connected for at most `healthIntervalMs`. */
   #unconnected(): bigint[] {
     const { membership, memberId, network, clock } = this.#parts;
     const sinceMs = clock.nowMs() - healthIntervalMs;

@@ -1,6 +1,6 @@
 /**
- * Handles HTTP requests from peers: the member list, versions, key hashes, and the leader-only lease and learner promotion
- * requests. Paths, status codes and messages match etcd's.
+ * Handles HTTP requests from peers: the member list, versions, downgrade state, key hashes, and the leader-only lease and promotion
+ * requests. Paths, status codes and messages match etcd's. Only `holdsV2Path` is specific to this implementation.
  */
 import { EtcdError, LeaseKeepAliveRequest, LeaseKeepAliveResponse, leasepb, type ResponseHeader } from "@etcd-ts/proto";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";

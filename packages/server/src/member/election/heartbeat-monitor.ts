@@ -42,7 +42,7 @@ export class HeartbeatMonitor {
     });
   }
 
-  /** Clears the recorded send times. Call it when leadership is gained or lost. */
+  /** Clears the recorded send times. Call it when this member becomes the leader. */
   reset(): void {
     this.#sentMs.clear();
   }

@@ -79,7 +79,7 @@ export class CorruptionMonitor {
     return ended((done) => this.#core.requests.linearizableRead(done));
   }
 
-  /** Proposes the CORRUPT alarm unless it is already active. It stays active until an operator disarms it. */
+  /** Proposes the CORRUPT alarm unless it is already active for that member. It stays active until an operator disarms it. */
   #raise(memberId: bigint): void {
     const core = this.#core;
     const alarm = AlarmType.CORRUPT;

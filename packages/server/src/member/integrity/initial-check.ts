@@ -8,7 +8,7 @@ import { formatId } from "../../state/membership/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
 import type { CheckParts, PeerHash, PeerHashFailure } from "./peer-hashes.ts";
 
-/** Throws if a peer has a different hash at the same revision and compact revision. */
+/** Throws if a peer has a different hash at the same revision and compact revision, or if the local store cannot be hashed. */
 export async function checkBeforeServing({
   memberId,
   store,

@@ -1,6 +1,7 @@
 /**
  * The leader's check every `--corrupt-check-time`: it hashes its store and compares the result with the peers' hashes at the same
  * revision. A CORRUPT alarm is raised for each member that differs from the majority, or for member 0 if there is no majority.
+ * One is also raised for a follower that is ahead of the leader, and for a leader whose data changed without a write.
  */
 
 import type { Logger } from "../../ports/index.ts";

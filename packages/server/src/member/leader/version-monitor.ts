@@ -27,7 +27,7 @@ export interface VersionMonitorParts {
   propose(version: string): Promise<void>;
   /** Proposes the end of the downgrade through Raft. */
   endDowngrade(): Promise<void>;
-  /** Interval between checks of an in-progress downgrade. Default: 5 s. */
+  /** Interval between checks of an in-progress downgrade. Default: 5 s; minimum: 500 ms. */
   readonly downgradeCheckMs?: number | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Sends Raft messages to peers and coalesces them. Every rule that drops or delays an outgoing message is here:
+ * Sends Raft messages to peers and coalesces them, by two rules:
  *
  * - A message that a later one in the same batch supersedes is dropped (`isSuperseded`).
  * - An append response with no new information for the leader is deferred until the next message to the leader (`respond`).

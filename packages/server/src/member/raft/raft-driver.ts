@@ -60,7 +60,7 @@ export interface RaftDriverParts {
   sendSnapshot(message: Message): void;
   /** Runs a request against the witness. The outcome must not be reported to the Raft core during the call. */
   askWitness?(request: WitnessRequest): void;
-  /** Called when a WAL write or snapshot install fails. The member must not acknowledge anything after that. */
+  /** Called when a WAL write, snapshot install or paused apply fails, or on a log mismatch. Nothing may be acknowledged after that. */
   onFatal(error: Error): void;
 }
 

@@ -13,7 +13,10 @@ import {
 } from "../../state/membership/index.ts";
 import type { RaftControl } from "./raft-control.ts";
 
-/** Number of election timeouts after which a witness request counts as failed. The request may still take effect, which is safe. */
+/**
+ * Number of election timeouts after which a witness request counts as failed, unless `timeoutMsMin` is longer. The request may still
+ * take effect, which is safe.
+ */
 const requestTimeouts = 3;
 
 /**

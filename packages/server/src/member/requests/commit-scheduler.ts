@@ -25,7 +25,7 @@ export interface CommitSchedulerOptions {
   readonly intervalMs: number;
   /** Number of staged bytes at which the delay drops from `delayMaxMs` to `intervalMs`. */
   readonly worthwhileBytes: number;
-  /** Maximum time that a write stays staged. After a crash, uncommitted writes are replayed from the WAL. */
+  /** Delay of a commit while less than `worthwhileBytes` is staged. After a crash, uncommitted writes are replayed from the WAL. */
   readonly delayMaxMs: number;
   /** Number of staged bytes at which a commit starts immediately. */
   readonly stagedBytesMax: number;

@@ -3,7 +3,7 @@
  * them.
  *
  * The same data can take more space here than in a bbolt database, and an
- * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never grows, and it
+ * import must not raise the NOSPACE alarm. So the growth caused by an import is not counted. This allowance never exceeds it, and
  * shrinks in proportion when the store does.
  */
 

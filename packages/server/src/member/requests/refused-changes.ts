@@ -3,8 +3,8 @@
  * depends on the membership at that index, which a store that is ahead of the replayed log no longer has. Validating again during
  * replay could pass a rejected change to the Raft core, and this member would then compute a different quorum than its peers.
  *
- * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Changes are validated before they are
- * proposed, so only those that raced with another change are rejected at apply time.
+ * Bound: only the newest `keptMax` are kept, which is more than a log contains in practice. Only an invalid change, such as an
+ * update of an unknown member or one that raced with another change, is rejected at apply time.
  */
 import { type Backend, buckets } from "../../ports/index.ts";
 

@@ -5,7 +5,7 @@
 import type { Histogram, HistogramOptions, Metrics } from "../../ports/index.ts";
 import { v2Methods } from "../../state/v2/index.ts";
 
-/** Latency histograms by request type and success. Every log entry is observed, so `observe` does only one map lookup and one update. */
+/** Latency histograms by request type and success. Every applied request is observed, so `observe` does only one lookup and one update. */
 export class RequestTimes {
   readonly #create: (request: string, success: string) => Histogram;
   readonly #succeeded = new Map<string, Histogram>();

@@ -19,7 +19,7 @@ export interface MissingV2Parts {
   readonly v2: Pick<V2Store, "hasKeys">;
 }
 
-/** Throws if snapshots from the sender omit v2 keys and this member or a peer has, or may have, such keys. */
+/** Throws if the sender's release is unknown, or if its snapshots omit v2 keys and this member or a peer has, or may have, such keys. */
 export async function checkNoV2Missing(
   from: bigint,
   { memberId, membership, network, v2 }: MissingV2Parts,

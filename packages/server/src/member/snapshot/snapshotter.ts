@@ -29,7 +29,7 @@ export interface SnapshotterParts {
   readonly replayBytesMax: number;
   /** Returns the store's applied index, which is ahead of the applier's while the log is replayed at startup. */
   storeIndex(): number;
-  /** Returns whether a snapshot is being sent to a peer, which will need the entries that follow it. */
+  /** Returns whether a peer is receiving a snapshot or catching up after one, and so needs the entries that follow it. */
   isSending(): boolean;
   onFatal(error: Error): void;
 }

@@ -4,7 +4,8 @@
  * Only one member defragments at a time, without a coordinator.
  * A member first marks itself as defragmenting, then queries its peers, and backs off if
  * any of them is marked too. Of two members that start together, at least one therefore sees the other. No state outlives a
- * process, and the leader may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most.
+ * process, and the leader may be a Go member. A peer that does not respond postpones the run, for `degradedWaitMs` at most
+ * if a majority responds.
  */
 import { formatGoDuration } from "../../lib/go-duration.ts";
 import type { Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
@@ -19,7 +20,7 @@ const freeShareMin = 0.5;
  * ignores pages that are only briefly free.
  */
 const settleMs = 5_000;
-/** The pause after a defragmentation, as a multiple of its duration. It limits defragmentation to 2 % of the time. */
+/** The pause after a defragmentation, as a multiple of its duration. Up to `restMsMax`, it limits defragmentation to 2 % of the time. */
 const restFactor = 50;
 const restMsMin = 10_000;
 const restMsMax = 3_600_000;

@@ -1,6 +1,6 @@
 /**
  * Fetches a snapshot from another member before this member's Raft core starts. The membership was lost with the store, so the
- * first peer to send this member a message is queried for the member list. Any member can send the snapshot, with or without a
+ * first peer to send this member a message is queried for the member list. Any etcd-ts member can send the snapshot, with or without a
  * leader.
  */
 import type { Message, Snapshot } from "@etcd-ts/raft";

@@ -6,7 +6,7 @@
  * - Entries between it and the database's index are replayed for the v2 tree and the members only.
  * - Entries after the database's index are applied normally.
  *
- * The database is never modified. The store is replaced atomically, so an interrupted import leaves an empty store and starts
+ * The database is never modified. The applied index is written last, so an interrupted import leaves an invalid store and starts
  * over. `stale-databases.ts` removes the database once the store has been opened.
  */
 
@@ -58,7 +58,7 @@ const pageEntries = 1000;
 /**
  * Imports etcd's database into the backend, if there is one, and returns whether it did. After an import the backend is
  * closed, and the caller must reopen it. An existing store is replaced if the database is newer, and otherwise it
- * is kept. Throws, keeping no partial data, if the database cannot be imported completely.
+ * is kept. Throws if the database cannot be imported completely; the next import discards any partial data.
  */
 export async function importDatabase({ ports, options, storage, backend }: DatabaseImport): Promise<boolean> {
   const storeIndex = readAppliedIndex(backend);
@@ -139,7 +139,7 @@ async function findDatabase(
 }
 
 /**
- * Returns an intact Go etcd database whose applied index is past the backend's, or undefined if there is none. In that case log
+ * Returns an intact Go etcd database whose applied index is past the backend's and within the log, or else undefined. In that case log
  * replay updates the store.
  */
 async function findNewerDatabase(
@@ -283,7 +283,7 @@ function encodeText(text: string): Uint8Array {
 
 /**
  * Sets the v2 index marker (`state/v2/index-marker.ts`) and commits it. The store must already be committed. Does nothing if the
- * cluster has one member, or if Go etcd maintained the v2 tree.
+ * cluster has one member, if Go etcd maintained the v2 tree, or if the tree has keys.
  */
 async function markImportedTree(backend: Backend): Promise<void> {
   const { members, clusterVersion } = new Membership({ backend, maxLearners: Number.POSITIVE_INFINITY });

@@ -1,6 +1,6 @@
 /**
  * Opens a member's on-disk state and checks that it is consistent: the directory lock, the WAL, the newest Raft snapshot recorded
- * in the WAL, and the backend. Nothing is modified until the checks have passed.
+ * in the WAL, and the backend's applied index.
  *
  * Invariant: the backend is never ahead of the log, because entries are committed to it only after they are in the WAL. A
  * store that is ahead means that WAL segments are missing, and continuing would lose acknowledged writes.

@@ -85,7 +85,7 @@ async function planBootstrap(ports: StartPorts, { options, cluster }: Planning):
 }
 
 /**
- * Throws if a peer reports that this member has served before. After losing its data it must not bootstrap again with the same
+ * Throws if the first listed peer that responds reports that this member has served. Without its data it must not bootstrap with the same
  * ID, because it has forgotten its votes and acknowledged entries.
  */
 async function checkNotBootstrapped(

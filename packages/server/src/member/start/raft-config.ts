@@ -1,4 +1,4 @@
-/** Builds a member's Raft configuration. Names and values follow etcd's. */
+/** Builds a member's Raft configuration. Most names and values follow etcd's. */
 import type { RaftConfig } from "@etcd-ts/raft";
 import { electionTicks, type MemberOptions, type MemberPorts } from "../member-options.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -6,7 +6,7 @@ import type { MemberStorage } from "./open-storage.ts";
 /** Limit on uncommitted bytes in the leader's log, above which it drops proposals, as in etcd. */
 const uncommittedBytesMax = 1024 ** 3;
 /**
- * The election timeout divided by this number is the maximum jitter, so a follower campaigns within 1.5 timeouts of a leader failure. Less
+ * With pre-vote, the maximum jitter is the election timeout divided by this, so a follower campaigns within 1.5 timeouts. Less
  * jitter causes more split votes, but those are cheap because failed elections are retried quickly (`election-retry.ts`).
  */
 const jitterDivisor = 2;

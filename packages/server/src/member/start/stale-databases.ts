@@ -9,7 +9,7 @@ import { type DatabaseImport, openDatabase } from "./import-database.ts";
 /** Matches Go etcd's database, its temporary defragmentation and snapshot transfer files, and received snapshots. */
 const databaseName = /^(db|db\.tmp(\.\d+)?|tmp\d+|[0-9a-f]{16}\.snap\.db)$/;
 
-/** Removes Go etcd's stale databases. Call it only after the backend is opened and checked against the log. Failures are only logged. */
+/** Removes Go etcd's stale databases. Call it only once the backend is checked against the log. A failed removal is only logged. */
 export async function removeStaleDatabases(opened: DatabaseImport): Promise<void> {
   const { disk, log } = opened.ports;
   const dir = memberPaths(opened.options).snapshots;
