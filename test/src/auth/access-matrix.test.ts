@@ -146,7 +146,7 @@ async function checkAllStates(member: SecuredMember, targets: readonly Target[])
   assert.equal((await member.etcd.logged(warnings[0]!))["level"], "warn");
 }
 
-test("client routes serve exactly the callers that the policy allows, in every dialect and authentication state", async () => {
+test("client routes serve exactly the callers that the policy allows, in every authentication state and across the dialects", async () => {
   const member = await SecuredMember.start(dir, []);
   await checkAllStates(member, await targetsOf(member.listeners, clientProbes));
 });
@@ -164,7 +164,7 @@ test("--unsafe-auth-v3-only leaves the non-v3 APIs open to anonymous clients, an
   await checkMatrix(targets, { v3: true, v2: false, v3Only: true }, { anonymous: {} });
 });
 
-test("with authentication on, non-public routes and unknown paths return 401 to an anonymous client for every HTTP method", async () => {
+test("with authentication on, non-public routes and unknown paths return 401 to an anonymous client for six HTTP methods", async () => {
   const member = await SecuredMember.start(dir, ["--enable-dashboard=false"]);
   const targets = await targetsOf(member.listeners, plainDashboardProbes);
   await member.v3("auth/enable");

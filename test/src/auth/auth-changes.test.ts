@@ -31,7 +31,7 @@ function watcherCount(member: SecuredMember, count: number, credential: Credenti
   });
 }
 
-test("`auth enable` ends the anonymous watches and lock waiters of every API", async () => {
+test("`auth enable` ends anonymous v1, v2, v3 and dashboard watches, and an anonymous waiter for a v2 lock", async () => {
   const member = await SecuredMember.start(dir, []);
   const { address } = member;
   await member.v2("POST /mod/v2/lock/l?ttl=600&value=holder", {});

@@ -50,7 +50,7 @@ function credentialOf(dir: string, holder: Holder) {
 }
 
 for (const threads of [0, 1]) {
-  test(`with ${threads} I/O threads, a SPIFFE ID is the user on every API and in the audit log`, {
+  test(`with ${threads} I/O threads, a SPIFFE ID is the user for gRPC, the gateway and v2, and in the audit log`, {
     skip,
   }, async (t) => {
     const dir = await makeCertificates(t, ["root", "app", "appNamedRoot", "twoUris", "idAsCommonName"]);

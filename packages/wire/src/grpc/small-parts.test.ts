@@ -44,7 +44,7 @@ describe("grpc-timeout", () => {
 });
 
 describe("grpc-message", () => {
-  it("any status message is encoded as printable ASCII, and decodes to the original", () => {
+  it("any short status message is encoded as printable ASCII, and decodes to the original", () => {
     fc.assert(
       fc.property(fc.string({ unit: "grapheme", maxLength: 40 }), (message) => {
         const escaped = encodeStatusMessage(message);

@@ -52,7 +52,7 @@ function serving(options: ConstructorParameters<typeof Link>[0] = {}): { link: L
 }
 
 describe("a streaming call", () => {
-  it("sendWith() encodes both small and multi-frame messages in place, and returns false on backpressure", () => {
+  it("sendWith() sends small and multi-frame messages that a callback encodes, and returns false on backpressure", () => {
     const { link, calls } = serving();
     const heard = open(link, "/t.T/Open");
     link.settle();

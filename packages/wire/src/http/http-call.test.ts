@@ -128,7 +128,7 @@ describe("a non-gRPC request", () => {
     assert.deepEqual([link.asked.length, link.peer.resets(1)], [0, [ErrorCode.cancel]]);
   });
 
-  it("a request is reset with ENHANCE_YOUR_CALM when the connection's unfinished bodies exceed assemblySizeMax", () => {
+  it("a request is reset with ENHANCE_YOUR_CALM when the connection's unfinished bodies far exceed assemblySizeMax", () => {
     const limits = { assemblySizeMax: 100_000, connectionWindowSize: 65_535, connectionWindowSizeMax: 65_535 };
     const link = RawLink.greeted(limits, [], { bodySizeMax: 50_000, serve: () => {} });
     for (let id = 1; id < 40; id += 2) {

@@ -32,7 +32,7 @@ test("data, end and close reach the other end in order, after the turn in which 
   assert.deepEqual(farEvents, ["bytes 3", "bytes 300000", "end", "close"]);
 });
 
-test("a paused end receives nothing until it is resumed, and a destroyed end receives nothing more", () => {
+test("a paused end receives nothing until it is resumed, and destroying the connection drops undelivered bytes", () => {
   const clock = new ManualClock();
   const [near, far] = streamPair(clock);
   const events: string[] = [];

@@ -159,7 +159,7 @@ test("corrupt membership data throws MembershipCorruptionError with the bucket a
   broken("cluster", "downgrade");
 });
 
-test("the strict reconfiguration checks allow an addition, removal or promotion only if started members still form a quorum", () => {
+test("the strict reconfiguration checks require a quorum of started members after a change, except when a cluster of one grows", () => {
   const up = (id: bigint) => newMember(id, { name: `m${id}` });
   const down = (id: bigint) => newMember(id);
   const learner = newMember(9n, { isLearner: true });

@@ -98,7 +98,7 @@ class Pair {
     this.#assertSameHistory();
   }
 
-  /** Asserts that the store and the model have the same events, from the compacted revision on. */
+  /** Asserts that the store and the model have the same events after the compacted revision. */
   #assertSameHistory(): void {
     const { store, model } = this;
     const from = Math.max(1, model.compacted);

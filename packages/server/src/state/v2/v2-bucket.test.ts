@@ -59,7 +59,7 @@ for (const [name, record] of broken)
     assert.throws(() => loadV2Bucket(backend), V2CorruptError);
   });
 
-test("many small changes are eventually staged without a commit, and a frequently changed node is written once", async () => {
+test("changes of many nodes are staged without a commit, but 100 changes of one node are not, and leave one record", async () => {
   const backend = new MemoryBackend();
   const store = V2Store.open({ backend });
   const set = (path: string): void => {

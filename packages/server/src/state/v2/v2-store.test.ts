@@ -90,7 +90,7 @@ test("a plain watcher receives only the first event, a streaming watcher receive
   assert.equal(store.stats.watchers, 0);
 });
 
-test("a streaming watcher that falls 100 events behind receives those 100 and is then closed", async () => {
+test("a streaming watcher that falls more than 100 events behind receives the first 100 and is then closed", async () => {
   const store = open();
   const slow = watch(store, "/1/a", { stream: true });
   for (let i = 0; i < 150; i++) put(store, "/1/a");

@@ -22,7 +22,7 @@ async function traceOf({ disk }: WalFakes, act: () => Promise<unknown>): Promise
   return disk.trace().slice(before);
 }
 
-test("create() builds the log in a temporary directory, and syncs it before and after the rename", async () => {
+test("create() builds the first segment under a temporary name, syncs it, renames it, and syncs the directory", async () => {
   const fakes = walFakes();
   assertTrace("create", await traceOf(fakes, () => createWal(fakes, tuning)));
 });
@@ -84,7 +84,7 @@ test("repair copies the torn segment before it truncates it", async () => {
   assertTrace("repair", await traceOf(killed, () => openWal(killed, tuning)));
 });
 
-test("opening a WAL zeroes the bytes after the last record, and extends a short segment to the full segment size", async () => {
+test("opening a WAL zeroes the bytes after the last record, and preallocates a short segment again", async () => {
   const fakes = walFakes();
   const wal = await createWal(fakes, tuning);
   await appended(wal, { entries: [entryOf(1)] });

@@ -160,7 +160,7 @@ test("saveStream() rejects and leaves no file behind if its data stream throws",
   assert.deepEqual(await disk.readdir(dir), []);
 });
 
-test("a power cut at any operation of saveStream() leaves the old snapshot or the new one", async () => {
+test("a power cut at any of the first nine operations of saveStream() leaves the old snapshot or the new one", async () => {
   for (let operation = 1; operation <= 9; operation++) {
     const { disk, files, ...rest } = await setUp();
     await files.save(snapshotOf(5));

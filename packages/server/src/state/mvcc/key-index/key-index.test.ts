@@ -174,7 +174,7 @@ test("KeyIndex stores and finds keys of 2 to 100,000 bytes", () => {
   });
 });
 
-test("a compaction does not merge leaves with long keys into a leaf that exceeds leafArenaBytesMax", () => {
+test("a compaction does not merge leaves with long keys into a leaf that exceeds leafArenaBytesMax by more than one key", () => {
   const index = new KeyIndex();
   const keys = Array.from({ length: 200 }, (_, n) => new Uint8Array(20_000).fill(n));
   for (const [n, key] of keys.entries()) index.put(key, { main: n + 2, sub: 0, leased: false, bytes: 1 });

@@ -116,7 +116,7 @@ for (const [name, shape, readsMax] of [
   });
 }
 
-test("fragments of a large revision stay below the request limit, and all but the last have the fragment flag", async () => {
+test("fragments of a large revision stay below the request limit plus 512 KiB, and all but the last have the fragment flag", async () => {
   const member = new Member(fewLarge);
   const client = member.watch("k", { ...prefix, fragment: true });
   member.deleteAll();
