@@ -19,9 +19,9 @@ export interface Listener {
 
 /** Counters of watch coalescing, which are exported as metrics. */
 export interface SharingCounts {
-  /** The number of client watches that needed no new upstream watch. */
+  /** The number of client watches that have joined an existing upstream watch, at once or after catching up. */
   coalescedWatchers: number;
-  /** The number of events that were sent to more than one client. */
+  /** The number of upstream events saved by sharing: each event counts once for each client watch of its broadcast after the first. */
   coalescedEvents: number;
 }
 
@@ -101,7 +101,7 @@ export class Broadcasts {
     this.#counts = counts;
   }
 
-  /** Subscribes a client's watch to all events from its `nextRevision` on. If possible, it shares the broadcast of identical watches. */
+  /** Subscribes a client's watch to all events from its `nextRevision` on. If possible, it shares the broadcast of the same range. */
   add(listener: Listener): void {
     const name = nameOf(listener.request);
     const common = this.#common.get(name);

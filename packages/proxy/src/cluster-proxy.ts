@@ -1,5 +1,5 @@
 /**
- * The Cluster service of the proxy. MemberList returns the proxies, so that clients keep connecting through them. Proxies
+ * The Cluster service of the proxy. MemberList can return the proxies, so that clients keep connecting through them. Proxies
  * with the same `--resolver-prefix` register under it and list each other.
  */
 import type { EtcdClient, Lease } from "@etcd-ts/client";

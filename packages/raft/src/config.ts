@@ -1,4 +1,4 @@
-// A node's configuration, which is validated once when the node is created. An omitted limit means no limit.
+// A node's configuration, which is validated once when the node is created. Limits without a stated default are off if omitted.
 
 import type { Storage } from "./log/index.ts";
 import { isStorageThread } from "./message.ts";
@@ -49,7 +49,7 @@ export interface RaftConfig {
   maxCommittedSizePerReady?: number | undefined;
   /** Maximum size in bytes of a leader's uncommitted proposals, beyond which it drops new ones; 0 or absent means no limit. */
   maxUncommittedEntriesSize?: number | undefined;
-  /** Maximum number of append messages in flight to one follower. */
+  /** Maximum number of append messages in flight to one follower. Default: 256. */
   maxInflightMsgs?: number | undefined;
   /** Maximum number of bytes in flight to one follower, at least `maxSizePerMsg`; 0 or absent means no limit. */
   maxInflightBytes?: number | undefined;

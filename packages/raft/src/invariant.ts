@@ -10,7 +10,7 @@ export class RaftInvariantError extends Error {
 /** Thrown when a leader's message contradicts this node's log, usually because a node ran on old storage. This node must stop. */
 export class LogMismatchError extends Error {
   override readonly name = "LogMismatchError";
-  /** `lost`: this node lacks entries that it acknowledged. `diverged`: the leader lacks entries that this node committed. */
+  /** `lost`: this node lacks entries that it acknowledged. `diverged`: the leader lacks committed entries, or has a rival. */
   readonly kind: "lost" | "diverged";
 
   constructor(kind: LogMismatchError["kind"], message: string) {

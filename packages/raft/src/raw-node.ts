@@ -116,7 +116,7 @@ export class RawNode {
     return this.#propose(entries);
   }
 
-  /** Proposes a membership change. If it is not valid for the current membership, an empty entry is committed in its place. */
+  /** Proposes a membership change. It becomes an empty entry if another may be unapplied, or if it does not fit the joint state. */
   proposeConfChange(change: ConfChange | ConfChangeV2): ProposeResult {
     const entry = isConfChangeV2(change)
       ? newEntry(EntryType.confChangeV2, encodeConfChangeV2(change))

@@ -48,7 +48,7 @@ export class ReadOnlyQueue {
     return context;
   }
 
-  /** Records a voter's echo of a heartbeat context. A context that this node did not issue is ignored. */
+  /** Records a voter's echo of a heartbeat context. A context that is malformed, or names a future read, is ignored. */
   acknowledge(from: bigint, context: Uint8Array): void {
     if (context.length !== 8) return;
     let number = 0;

@@ -12,7 +12,7 @@ export function isSecretKey(key: string): boolean {
   return /^\/(registry|kubernetes\.io)\/secrets\//.test(key);
 }
 
-/** Returns a copy of a Secret in which the values of its entries and annotations are masked. Their names stay visible. */
+/** Returns a copy of a Secret in which the values of its entries and of most annotations are masked. Their names stay visible. */
 export function maskSecret(secret: Readonly<Record<string, unknown>>): unknown {
   return mapValues(secret, (name, value) => {
     if (name === "metadata") return mapValues(value, maskMetadata);

@@ -1,6 +1,6 @@
 /**
- * Pretty-prints JSON, and keeps every name, number and string as written. Parsing and re-serializing would round large numbers and drop duplicate
- * names.
+ * Pretty-prints JSON, and keeps every name, number and string as written. Parsing and re-serializing would round large numbers
+ * and drop duplicate names.
  */
 
 const spaces = /\s/;

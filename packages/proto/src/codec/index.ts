@@ -1,5 +1,5 @@
 // The codec runtime: everything that is not generated. The functions are for generated code and for code that assembles
-// messages from encoded parts. Of these functions, the package re-exports only those that write varints and bytes.
+// messages from encoded parts. Of these functions, the package re-exports only some that measure, allocate and write.
 export { DecodeError } from "./decode-error.ts";
 export {
   type DecodeLimits,

@@ -34,7 +34,7 @@ export class VarintReader {
     return this.failed || this.offset >= this.#bytes.length;
   }
 
-  /** Reads one unsigned 64-bit integer; 0n after a failure. */
+  /** Reads one unsigned 64-bit integer; 0n if it is malformed or truncated. */
   varint(): bigint {
     let value = 0n;
     for (let shift = 0n; shift < 70n; shift += 7n) {

@@ -37,7 +37,7 @@ export class MembershipDraft {
   /** Applies changes one after the other. */
   apply(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      // Node 0 marks a change that the application rejected after it was committed.
+      // Node 0 marks a change of the witness, or a change that the application rejected after it was committed.
       if (nodeId === 0n) continue;
       if (type === ConfChangeType.addNode) this.#makeVoter(nodeId);
       else if (type === ConfChangeType.addLearnerNode) this.#makeLearner(nodeId);

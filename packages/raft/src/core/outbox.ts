@@ -36,7 +36,7 @@ export function send(raft: Raft, message: Message): void {
   raft.messages.push(message);
 }
 
-/** Forwards a request to the leader, changing only its recipient. */
+/** Sends a copy of a request to the leader. The copy keeps the request's sender, if it has one. */
 export function forward(raft: Raft, message: Message): void {
   send(raft, readdressed(message, raft.leader));
 }

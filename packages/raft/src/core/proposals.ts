@@ -1,6 +1,6 @@
-// Handles proposals on the leader. A membership change is accepted only if the previous one has been applied, and if it is valid for
-// the current membership. Otherwise it is replaced by an empty entry, so the proposer sees that the entry was committed but the change
-// was not applied.
+// Handles proposals on the leader. A membership change is accepted only if the previous one has been applied, and if it leaves a joint
+// configuration exactly when there is one. Otherwise it is replaced by an empty entry, so the proposer sees that the entry was
+// committed but the change was not applied.
 
 import {
   asConfChangeV2,

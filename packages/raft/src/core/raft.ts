@@ -10,7 +10,7 @@ import { ProgressTracker } from "../tracker/index.ts";
 import { type HardState, noNode, type ReadState, Role } from "../types.ts";
 import type { WitnessState } from "./witness-state.ts";
 
-/** One node's state. Fields are public to the modules of this folder only; the package hides the class. */
+/** One node's state. Fields are public to the modules of this package, which does not export the class. */
 export class Raft {
   readonly id: bigint;
   readonly config: CheckedConfig;
@@ -34,7 +34,7 @@ export class Raft {
   transferee = noNode;
   /** The highest index that may hold an unapplied membership change. No further change may be proposed until it is applied. */
   pendingConfIndex = 0;
-  /** Estimated size in bytes of the uncommitted proposals. The estimate may be too low, but is never too high. */
+  /** Estimated size in bytes of this leader's proposals that are not applied yet. The estimate may be too low, but is never too high. */
   uncommittedSize = 0;
   readonly readOnly = new ReadOnlyQueue();
   /** Reads that wait until this leader has committed an entry of its own term. */

@@ -1,5 +1,5 @@
 // Changes of role (Raft paper, figure 4). A new role resets the timers, the votes and the tracked progress of the other
-// nodes.
+// nodes. Of these, a pre-candidate resets only the votes.
 
 import { fail } from "../invariant.ts";
 import { noNode, Role } from "../types.ts";

@@ -9,7 +9,7 @@ const two32 = 2 ** 32;
 export class SeededRandom {
   readonly #state = new Uint32Array(4);
 
-  /** Any safe integer is a seed; different seeds give unrelated sequences. */
+  /** Any safe integer is a seed; different seeds from 0 to 2^32-1 give unrelated sequences. */
   constructor(seed: number) {
     if (!Number.isSafeInteger(seed)) throw new RangeError(`the seed ${seed} is not a safe integer`);
 

@@ -66,7 +66,7 @@ export class ProgressTracker {
     return this.#all.filter((progress) => !progress.isLearner);
   }
 
-  /** Installs a membership. Nodes that remain keep their progress. */
+  /** Installs a membership. Nodes that remain keep their progress, unless they are in `fresh`. */
   install({ confState, fresh, lastIndex }: Installation): void {
     const byId = new Map<bigint, Progress>();
     const learners = new Set(confState.learners);

@@ -95,8 +95,8 @@ export class Simulation {
   }
 
   /**
-   * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. A group whose
-   * leader was removed also returns true: only that node may know that its vote is no longer needed, and it may refuse the
+   * Ends all faults, and returns whether the group commits a new entry on all members within `rounds`. Also returns true if a node
+   * knows that it is not a voter while another still counts it: that node's vote may be needed, and it may refuse the
    * vote because its log is longer. The README explains how to avoid this.
    */
   recovers(rounds: number): boolean {
@@ -213,8 +213,8 @@ export class Simulation {
   }
 
   /**
-   * Proposes a random membership change that is valid for the membership that the leader has applied, because the leader validates
-   * it against that membership.
+   * Proposes a random membership change that is valid for the membership that the leader has applied, because applying an invalid
+   * change is fatal.
    */
   #changeMembership(): void {
     const leader = this.#nodes.find((node) => node.leads);
@@ -293,7 +293,8 @@ export class Simulation {
   }
 
   /**
-   * Delivers all messages and does all work, without faults, until the group is idle. The rounds are bounded, and reaching the bound is not an error.
+   * Delivers all messages and does all work, without faults, until the group is idle. The rounds are bounded, and reaching the bound
+   * is not an error.
    */
   #settle(): void {
     for (let i = 0; i < 400; i++) {

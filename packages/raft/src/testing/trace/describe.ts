@@ -1,4 +1,4 @@
-// Formats messages, entries and states for traces, one line each, in etcd's wording.
+// Formats messages, entries and states for traces, in etcd's wording.
 
 import { decodeConfChange, decodeConfChangeV2 } from "../../conf-change/index.ts";
 import { appendThread, applyThread, type Message, MessageType } from "../../message.ts";

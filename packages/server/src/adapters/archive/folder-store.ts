@@ -1,8 +1,8 @@
 /**
  * An object store in a folder. An object is written to a hidden temporary file, fsynced and renamed.
  *
- * Operations run one at a time, because a deletion removes empty folders. An operation that has timed out makes no further file
- * system calls.
+ * Operations other than `folders` run one at a time, because a deletion removes empty folders. An operation that has timed out
+ * makes no further file system calls.
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";

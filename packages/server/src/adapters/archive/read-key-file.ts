@@ -26,7 +26,7 @@ export async function readKeyFiles(list: string): Promise<ArchiveKeys> {
 }
 
 /**
- * Returns the key material of a file. For a binary file that is the whole content. For a text file, the byte order mark and
+ * Returns the key material of a file. That is the whole content, except for ASCII text: there CRLF becomes LF, and a byte order mark and
  * surrounding whitespace are removed, so that the key stays the same after an editor or a secret manager has saved it. Throws if
  * the file is unreadable, too short or too long.
  */

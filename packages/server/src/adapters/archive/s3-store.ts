@@ -1,5 +1,5 @@
 /**
- * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the checksum headers
+ * An object store in an S3 bucket. It uses only PutObject, GetObject, ListObjectsV2 and DeleteObject, without the new checksum headers
  * and conditional requests that S3-compatible servers often lack. This module is loaded only for an `s3://` URL.
  */
 import { setTimeout as sleep } from "node:timers/promises";

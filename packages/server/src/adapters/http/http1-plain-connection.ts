@@ -1,6 +1,6 @@
 /**
  * HTTP/1.1 fast path: serves the simple requests of one connection, one at a time, without `node:http`. On the first
- * input that is not a simple request, the connection is handed to `node:http` permanently.
+ * input that is not a simple request or is pipelined, the connection is handed to `node:http` permanently.
  *
  * A client that half-closes still gets the responses to the requests it has sent; then the connection closes.
  *

@@ -30,7 +30,7 @@ export interface Workspace {
   readonly view: DataView;
 }
 
-/** Returns the compressed form of a payload; undefined when that saves too little or fails. */
+/** Returns the compressed form of a payload; undefined if it is too small, too large or looks random, saves too little, or fails. */
 export function compress(payload: Uint8Array): Uint8Array | undefined {
   if (payload.length < compressedBytesMin || payload.length > compressedBytesMax || looksRandom(payload)) {
     return undefined;

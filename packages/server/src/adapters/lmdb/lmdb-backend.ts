@@ -1,6 +1,6 @@
 /**
- * The backend on LMDB, in stored format 2 (ADR 0015). Staged writes go to LMDB's write thread in one transaction per commit: the event
- * loop encodes and queues them, the write thread updates the tree and syncs the file. A power cut loses at most the commit in flight.
+ * The backend on LMDB, in stored format 2 (ADR 0015). A commit is usually one transaction on LMDB's write thread: the event
+ * loop encodes and queues the writes, and that thread updates the tree and syncs the file. A power cut loses at most the commit in flight.
  *
  * Damage is reported, never served: the file is verified before LMDB maps it, and every record when it is read.
  */
