@@ -24,7 +24,7 @@ test("a snapshot of etcd 3.4 is read bucket by bucket, ignoring its trailing che
   assert.ok(lines.includes("cluster/clusterVersion=3.4.0"));
 });
 
-test("get() finds a key on any page, and returns undefined for a missing key or a nested bucket", async () => {
+test("get() finds keys across pages, and returns undefined for a missing key or a nested bucket", async () => {
   const file = await BoltFile.open(sourceOf(recordedFile("bbolt-1.4.3-pages-1k")));
   const many = await file.bucket("many");
   const get = async (key: string) => {

@@ -42,7 +42,7 @@ function sorted<Value>(record: Readonly<Record<string, Value>>): [string, Value]
   return Object.entries(record).sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("encodeFile() and BoltFile round-trip buckets and keys in order, for any key, value and page size", async () => {
+test("encodeFile() and BoltFile round-trip buckets and keys in order, for random content and three page sizes", async () => {
   await fc.assert(
     fc.asyncProperty(files, fc.constantFrom(1024, 4096, 65_536), async (content, pageSizeBytes) => {
       const file = await BoltFile.open(sourceOf(await encode(slicesOf(content), pageSizeBytes)));

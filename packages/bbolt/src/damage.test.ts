@@ -20,7 +20,7 @@ async function faultOf(bytes: Uint8Array): Promise<BoltCorruptionError | undefin
 }
 
 for (const name of recordedNames) {
-  test(`a file truncated at any point is rejected: ${name}`, async () => {
+  test(`a file truncated at a random point is rejected: ${name}`, async () => {
     const bytes = recordedFile(name);
     const { pageCount, pageSizeBytes } = await BoltFile.open(sourceOf(bytes));
     const size = pageCount * pageSizeBytes;

@@ -1,4 +1,4 @@
-/** Tests that the client never silently ignores an argument: each one has an effect, is rejected, or causes a warning. */
+/** Tests that client arguments have an effect, are rejected or cause a warning. Also tests transact() retries and other warnings. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EtcdClient, op, services } from "@etcd-ts/client";
@@ -110,7 +110,7 @@ test("TLS options cause a process warning if an endpoint is http://, if cert is 
   assert.match(warningsOf("one", { servername: "x" }), /tls ignores servername/);
 });
 
-test("lock() sends its requests to the member in its endpoint option", async () => {
+test("lock() uses its endpoint option, and so fails if that names an unknown member", async () => {
   await using server = await EtcdServer.start();
   const client = server.client({ retryTimeoutMs: 0 });
 

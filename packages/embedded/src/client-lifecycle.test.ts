@@ -7,7 +7,7 @@ import { EtcdServer } from "./index.ts";
 
 // Not a unit test: a server listens on a port.
 
-test("entries, events, leases and locks can be printed and converted to JSON", async () => {
+test("entries and locks can be printed, and entries, events and leases can be converted to JSON", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const lease = await client.lease(60);

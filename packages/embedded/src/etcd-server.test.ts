@@ -107,7 +107,7 @@ test("the log option receives the server's log messages", async () => {
   assert.deepEqual(server.urls, []);
 });
 
-test("a server changes no process-wide state, and leaks nothing", async () => {
+test("stopped servers leave the process's title, globals, listeners and active resources as they were", async () => {
   const traces = () => ({
     title: process.title,
     globals: Object.getOwnPropertyNames(globalThis).sort(),

@@ -59,7 +59,7 @@ test("a corrupt witness record fails to decode, and makes stepWitness() throw", 
   }
 });
 
-test("a fenced witness record refuses every request, and remembers whether the surviving member may lack committed entries", () => {
+test("a fenced witness record refuses votes, holds and releases, and remembers whether the survivor may lack committed entries", () => {
   const held = { epoch: 5, term: 3, sequence: 1, writer: 2n, isHeld: true };
   const survivor = { from: 1n, epoch: 5 };
   const cases = [

@@ -23,7 +23,7 @@ function memberThatSays(status: number, value: object | string, lines: readonly 
   return { connection: new Connection({ sendRequest, readLines }), requests };
 }
 
-test("every request carries the X-Etcd-Dashboard header, and after a login also the token in Authorization", async () => {
+test("ask() sends the X-Etcd-Dashboard header, and after a login also the token in Authorization", async () => {
   const { connection, requests } = memberThatSays(200, {});
   await connection.ask("api/cluster");
   connection.authorization = "token";

@@ -94,7 +94,7 @@ test("a Secret's data, annotations and unknown fields are masked unless showSecr
   }
 });
 
-test("a Kubernetes object that is truncated at any length is reported as damaged", () => {
+test("a Kubernetes object that is truncated anywhere after its magic number is reported as damaged", () => {
   for (let length = 4; length < secret.length; length++)
     assert.equal(decode(secret.subarray(0, length))?.form, "damaged");
 });

@@ -83,7 +83,7 @@ test("an unknown enum value round-trips", () => {
   assert.deepEqual(RangeRequest.encode(message), hex("2807"));
 });
 
-test("64-bit integers in API messages are clamped to ±(2^53-1) when they are decoded", () => {
+test("64-bit revisions and indexes in API messages are clamped to ±(2^53-1) when they are decoded", () => {
   const tag = 4 * 8;
   const revisionOf = (value: bigint) => RangeRequest.decode(Uint8Array.from([tag, ...varint(value)])).revision;
   for (const value of [2n ** 53n, 2n ** 63n - 1n]) {
@@ -99,7 +99,7 @@ test("64-bit integers in API messages are clamped to ±(2^53-1) when they are de
   );
 });
 
-test("raft indexes and terms beyond 2^53-1 are refused", () => {
+test("a raft entry's index beyond 2^53-1 is refused", () => {
   const entryOf = (value: bigint) => raftpb.Entry.decode(Uint8Array.from([3 * 8, ...varint(value)]));
   assert.equal(entryOf(2n ** 53n - 1n).index, Number.MAX_SAFE_INTEGER);
   for (const value of [2n ** 53n, 2n ** 64n - 1n]) {

@@ -61,7 +61,7 @@ test("formatStatus() prints a status as Go does", () => {
   );
 });
 
-test("the gateway of 3.4 maps FailedPrecondition to 412, and other codes as 3.7 does", () => {
+test("the gateway of 3.4 maps FailedPrecondition to 412, and NotFound to 404 as 3.7 does", () => {
   assert.equal(gatewayStatusOf34(grpcCodes.failedPrecondition), 412);
   assert.equal(gatewayStatusOf34(grpcCodes.notFound), 404);
 });

@@ -1,4 +1,4 @@
-// Tests the encoding of membership changes, and that no sequence of them produces an inconsistent membership.
+// Tests the encoding of membership changes, and that random sequences of them keep the membership consistent.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -81,7 +81,7 @@ function assertSound(state: ConfState): void {
   });
 }
 
-test("every sequence of valid changes produces only consistent memberships", () => {
+test("random sequences of valid changes produce only consistent memberships", () => {
   fc.assert(
     fc.property(fc.array(smallChange, { maxLength: 12 }), (changes) => {
       let state: ConfState = { ...emptyConfState(), voters: [1n] };

@@ -1,4 +1,4 @@
-// One test for each statement of the Raft paper (extended version) and Ongaro's thesis. Titles begin with the section number.
+// Tests statements of the Raft paper (extended version) and Ongaro's thesis, by section number, and `forwardsTermWithReads`.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ConfChangeType } from "../conf-change/index.ts";

@@ -1,4 +1,4 @@
-// Tests the witness under each kind of failure. Safety under all interleavings is checked elsewhere, by the model and the simulations.
+// Tests the witness under specific failures. Safety under all interleavings is checked elsewhere, by the model and the simulations.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type ConfChange, ConfChangeType, decodeConfChange } from "../conf-change/index.ts";

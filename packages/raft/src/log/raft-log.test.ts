@@ -113,7 +113,7 @@ test("commitTo() ignores a lower index, and throws for an index beyond the log",
   assert.throws(() => log.commitTo(4), /commit 4 lies beyond the last index 3/);
 });
 
-test("findConflict() returns the last entry at or before the given index whose term is at most the given term", () => {
+test("findConflict() returns the last entry up to an index with at most the given term, and term 0 for an index beyond the log", () => {
   const log = logOf([1, 3, 3, 5]);
   assert.deepEqual(log.findConflict(4, 4), { index: 3, term: 3 });
   assert.deepEqual(log.findConflict(3, 2), { index: 1, term: 1 });

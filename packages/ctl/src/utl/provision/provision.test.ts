@@ -94,7 +94,7 @@ test("only the owner can read what init writes, and the CAs' keys are only in ca
   assert.match(site.read("m2/etcd.yaml"), /^witness-url: "file:\/\/\/mnt\/witness"$/m);
 });
 
-test("each certificate has only the issuer, key usages and subject alternative names that it needs", async (t) => {
+test("certificates have the right issuer, common name and key usages, and a --san name is in server.crt but not in peer.crt", async (t) => {
   const site = new Site(t);
   await site.run("init DIR root=Etcd.Example.com. m2=[2001:DB8:0::1] --san lb.example.com");
   await site.run("cert issue DIR zoë+1@example.com");

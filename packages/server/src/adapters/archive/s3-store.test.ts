@@ -114,7 +114,7 @@ test("uploads send the server-side encryption headers that the URL's sse paramet
   );
 });
 
-test("a private CA is trusted through AWS_CA_BUNDLE or the profile", async (t) => {
+test("a private CA is trusted through the profile's ca_bundle, and an unusable AWS_CA_BUNDLE overrides it and fails", async (t) => {
   const { address, bundle } = await secureServer(t);
   const download = async () => read(await open(t, `endpoint=https://${address}`));
   await assert.rejects(download(), /certificate/);

@@ -11,7 +11,7 @@ test("a bcrypt hash matches the password that it was made from, and not a differ
   assert.equal(await passwords.matches("Secret", hashed), false);
 });
 
-test("a hash from Go's bcrypt library is verified, even if its cost factor differs from the configured one", async () => {
+test("a $2a$ hash, the kind that Go's bcrypt library writes, is verified, even if its cost factor differs from the configured one", async () => {
   const ofA = "$2a$06$m0CrhHm10qJ3lXRY.5zDGO3rS2KdeeWLuGmsfGlMfOxih58VYVfxe";
   assert.equal(await passwords.matches("a", ofA), true);
   assert.equal(await passwords.matches("b", ofA), false);

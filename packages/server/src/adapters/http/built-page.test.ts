@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { BuiltPage } from "./built-page.ts";
 
-test("BuiltPage.find() returns a file with its Brotli and gzip versions, and undefined for any other path", (t) => {
+test("BuiltPage.find() returns a file with its Brotli and gzip versions, and undefined for a .br file, a folder or a ../ path", (t) => {
   const folder = mkdtempSync(join(tmpdir(), "built-page-"));
   t.after(() => rmSync(folder, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(folder, name), text);

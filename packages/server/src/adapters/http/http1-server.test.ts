@@ -157,7 +157,7 @@ test("a HEAD response has headers but no body, and a 204 has neither a length no
   assert.equal((await send(server)).headers["content-length"], undefined);
 });
 
-test("a streaming response sends its headers at once, and each chunk as it is written", async () => {
+test("a streaming response sends its headers before its first chunk is ready, and then all chunks in order", async () => {
   let release: (() => void) | undefined;
   const server = await start(() => ({
     status: 200,
@@ -391,7 +391,7 @@ test("a response whose header value contains a line break is replaced by status 
   );
 });
 
-test("non-ASCII text and binary bodies of any size arrive unchanged", async () => {
+test("small and large non-ASCII response bodies arrive unchanged, whether they are given as text or as bytes", async () => {
   const large = "\u20ac".repeat(50_000);
   const bodies = ["\u00e4\u20ac", new TextEncoder().encode("\u00e4\u20ac"), large, new TextEncoder().encode(large)];
   const server = await start(({ query }) => ({ status: 200, headers: text, body: bodies[Number(query)]! }));

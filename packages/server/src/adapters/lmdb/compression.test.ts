@@ -9,7 +9,7 @@ function workspace() {
   return { bytes, view: new DataView(bytes.buffer) };
 }
 
-test("decompress() restores compressed data with repeating patterns of any length, and does not modify the target before the offset", () => {
+test("decompress() restores compressed data with random repeating patterns, and does not modify the target before the offset", () => {
   const source = workspace();
   const target = workspace();
   const run = fc.record({

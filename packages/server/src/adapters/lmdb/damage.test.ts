@@ -158,7 +158,7 @@ test("a stale record with a valid checksum is detected because its bucket no lon
 });
 
 for (const valueBytes of [100, 3000, 4200, 100_000]) {
-  test(`damage to a value of ${valueBytes} bytes in an open store is reported by every kind of read, and stops commits`, async () => {
+  test(`damage to a value of ${valueBytes} bytes in an open store is reported by get, peek, slice and scan, and stops commits`, async () => {
     const key = Uint8Array.of(1);
     const all = { start: key, limit: 10 };
     const reads: ((backend: LmdbBackend) => unknown)[] = [

@@ -53,7 +53,7 @@ function scanOutlines(t: TestContext, backend: LmdbBackend) {
   return { unloaded, reads: mock.callCount(), pages: positions.size };
 }
 
-test("a scan without values loads each leaf once, before it visits the leaf's records", async (t) => {
+test("a scan without values loads each leaf before it visits the leaf's records, and rereads few pages", async (t) => {
   const { unloaded, reads, pages } = scanOutlines(t, (await storeOf(t, 4096)).backend);
   assert.equal(unloaded, 0);
   assert.ok(pages > 200 && reads < 1.1 * pages, `${reads} reads of ${pages} pages`);

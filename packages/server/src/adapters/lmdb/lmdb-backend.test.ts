@@ -199,7 +199,7 @@ function putAll(backend: LmdbBackend, value: number): Promise<void> {
   return backend.commit();
 }
 
-test("LmdbBackend opens a complete store, old or new, after a crash at any point of a defragmentation (etcd-io/etcd#14685)", async () => {
+test("LmdbBackend opens a complete store, old or new, after a crash at three stages of a defragmentation (etcd-io/etcd#14685)", async () => {
   const { backend, path } = await open();
   await putAll(backend, 1);
   await backend.close();

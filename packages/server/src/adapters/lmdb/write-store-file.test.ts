@@ -54,7 +54,7 @@ test("a bulk-written file has all records, and accepts later changes", async () 
       const { backend } = await storeOf([
         ...pairsOf(buckets.key, content.key),
         ...pairsOf(buckets.v2, content.v2),
-        // A later record replaces an earlier one with the same key.
+        // Repeat a record, which must not be stored twice.
         ...pairsOf(buckets.key, content.key.slice(0, 1)),
       ]);
       const check = (expected: readonly BackendEntry[]) => {

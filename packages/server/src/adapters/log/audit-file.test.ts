@@ -144,7 +144,7 @@ test("if the copytruncate copy lacks more lines than are buffered in memory, the
   assert.deepEqual(lost, [6_000 - lineCount]);
 });
 
-test("files() returns the rotated audit logs newest first, in all common naming schemes, and skips unrelated files", async (t) => {
+test("files() returns the rotated audit logs newest first, in numbered and dated naming schemes, and skips unrelated files", async (t) => {
   const { folder, finish } = openLog(t);
   const rotated = [
     "audit.log.2",

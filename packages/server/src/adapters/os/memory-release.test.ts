@@ -34,7 +34,7 @@ function watchedProcess() {
   };
 }
 
-test("one garbage collection runs each time memory use has grown, but not while the process is busy", async () => {
+test("one garbage collection runs each time memory use has grown by 8 MiB, but not while the process is busy", async () => {
   const collectionsAfter = watchedProcess();
 
   assert.equal(await collectionsAfter({ mebibytes: 67, load: 0 }), 0);
@@ -44,7 +44,7 @@ test("one garbage collection runs each time memory use has grown, but not while 
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);
 });
 
-test("under light load, the pause between collections grows with the size of the process", async () => {
+test("under light load, a process that grows from 100 to 120 MiB waits five seconds for its next collection", async () => {
   const collectionsAfter = watchedProcess();
   assert.equal(await collectionsAfter({ mebibytes: 100, load: 0.15 }), 1);
 

@@ -4,7 +4,7 @@ import { NodeClock } from "./node-clock.ts";
 
 const settle = (clock: NodeClock) => new Promise<void>((done) => clock.endOfTurn(done));
 
-test("monotonic time advances, and wall time matches the system clock", () => {
+test("monotonic time does not go backward, and wall time matches the system clock", () => {
   const clock = new NodeClock();
   const first = clock.nowMs();
   assert.ok(clock.nowMs() >= first);

@@ -151,7 +151,7 @@ for (const [code, syncMode, repair] of [
   });
 }
 
-test("a power cut before any write or fsync loses no acknowledged write, whichever unsynced sectors survive", async () => {
+test("a power cut before any write or fsync loses no acknowledged write, even if random unsynced sectors survive", async () => {
   const host = newHost();
   const random = new SeededRandom(3);
   const cuts: [string, Host][] = [];
