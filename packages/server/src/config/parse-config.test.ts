@@ -269,7 +269,7 @@ test("only --proxy and --experimental-enable-v2v3 are marked as not available in
   );
 });
 
-test("a flag that has no effect in this server is accepted with one warning, or with none at its default value", () => {
+test("a current flag that has no effect, and no warning of its own, is accepted with one warning, or with none at its default value", () => {
   const inert = [...flagRows.values()].filter((row) => row.status === "inert" && !row.isOld && !row.hasOwnWarning);
   for (const row of inert) {
     const values: Record<string, string> = { switch: row.value === "true" ? "false" : "true", duration: "7s" };
@@ -358,7 +358,7 @@ test("deprecated, ignored or risky settings, such as --unsafe-no-fsync, cause wa
   mentions("--client-cert-auth", "ignoring client cert auth for this URL");
 });
 
-test("--help lists every flag, and --version prints etcd's format", () => {
+test("--help lists every flag in flagGroups, and --version prints etcd's format", () => {
   const help = parse("--name x -h --foo");
   assert.ok("help" in help);
   for (const row of flagGroups.flatMap((group) => group.rows))
@@ -470,7 +470,7 @@ test("parseConfig() returns a result for arbitrary arguments, and never throws",
   );
 });
 
-test("a flag, its environment variable and its config file setting are equivalent", () => {
+test("the name, the timeouts and pre-vote give the same configuration as flags, environment variables or config file settings", () => {
   const name = fc.stringMatching(/^[a-z][a-z0-9-]{0,8}$/);
   const ms = fc.integer({ min: 1, max: 10_000 });
   fc.assert(

@@ -168,7 +168,7 @@ test("a rejected client is logged with its address, its names and the reason, in
   });
 });
 
-test("with address verification, a certificate is accepted only from its own address", async () => {
+test("the address check gets the certificate's SANs and the source address, and a mismatch that it reports rejects the client", async () => {
   const asked: [CertificateNames, string][] = [];
   const checkAddress = async (names: CertificateNames, remote: string) => {
     asked.push([names, remote]);

@@ -44,7 +44,7 @@ test("a certificate bundle is read completely, regardless of any text between th
   for (const [name, content] of Object.entries(forms)) assert.deepEqual(subjects(content), both, name);
 });
 
-test("a bundle with an unreadable certificate is rejected, not truncated", () => {
+test("a bundle with an unreadable certificate is rejected, not truncated, unless it is read leniently", () => {
   const broken = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
   assert.throws(() => subjects(server.cert + broken + authority.cert), /bundle: certificate 2 is malformed$/);
   assert.equal(readCertificates(join(dir, "bundle"), { isLenient: true }).length, 2);
@@ -60,7 +60,7 @@ test("a bundle with an unreadable certificate is rejected, not truncated", () =>
 const pairWith = (content: string | Uint8Array, cert = server.cert) =>
   readKeyPair({ certFile: save("cert", cert), keyFile: save("key", content) });
 
-test("private keys are read in every common format, under any PEM label", () => {
+test("private keys are read as PKCS #8, SEC 1 or PKCS #1, even among other PEM blocks or under the wrong label", () => {
   const pkcs8 = key.export({ type: "pkcs8", format: "pem" }) as string;
   const sec1 = key.export({ type: "sec1", format: "pem" }) as string;
   const parameters = "-----BEGIN EC PARAMETERS-----\nBggqhkjOPQMBBw==\n-----END EC PARAMETERS-----\n";
@@ -71,7 +71,7 @@ test("private keys are read in every common format, under any PEM label", () => 
   assert.throws(() => pairWith(pkcs1), /the private key in .*key does not match the first certificate in .*cert$/);
 });
 
-test("an unusable key is rejected with advice on how to fix it", () => {
+test("an unusable key is rejected with the reason, and an encrypted or DER key also with advice on how to convert it", () => {
   const secret = { cipher: "aes-128-cbc", passphrase: "x", format: "pem" } as const;
   for (const type of ["pkcs8", "sec1"] as const)
     assert.throws(() => pairWith(key.export({ ...secret, type })), /key: the private key is encrypted, .*openssl pkey/);

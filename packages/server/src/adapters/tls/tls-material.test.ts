@@ -169,7 +169,7 @@ test("a revoked intermediate CA causes the rejection of clients that present it"
   assert.equal(await said(port, await root.issue("CN=carol")), "hello");
 });
 
-test("a new CA, revocation list or certificate each takes effect on the next connection", async () => {
+test("a new CA, revocation list or certificate each takes effect for connections that open a second later", async () => {
   const next = await Authority.create("CN=next");
   const dave = await next.issue("CN=dave");
   const { port, clock } = await start(configOf({ crlFile: save("crl", await root.revoke([])) }, issuing.cert));

@@ -12,7 +12,7 @@ function bytesOf(text: string): number[] {
   });
 }
 
-test("keyText() of any key contains no control character, and can be decoded back into the key", () => {
+test("keyText() of any key within the length limit contains no control character, and can be decoded back into the key", () => {
   const piece = fc.oneof(
     fc.uint8Array(),
     fc.string({ unit: "binary" }).map((text) => encoder.encode(text)),

@@ -56,7 +56,7 @@ test("a client that reconnects gets the changes that it missed", async (t) => {
   assert.deepEqual(await follow(t, store, 3).told(), ["4 put a=2"]);
 });
 
-test("a burst of 450 changes is sent completely; a burst of 10,000 is truncated to the newest changes", async (t) => {
+test("a burst of 450 changes is sent completely; in a burst of 10,000, the stream skips ahead to the newest changes", async (t) => {
   const store = new WatchFixture({ answerBytes: 1_000 });
   const { next } = follow(t, store, 2);
   const readUntil = async (revision: number) => {

@@ -42,7 +42,7 @@ async function settle(cluster: FakeCluster): Promise<ClusterHost> {
   return cluster.leader!;
 }
 
-test("the dashboard of any member shows the leader and each member's progress, and reports a lost leader", async () => {
+test("a follower's dashboard shows the leader and each member's progress, and reports a lost leader", async () => {
   const cluster = await FakeCluster.start(3);
   const first = await settle(cluster);
   const survivor = cluster.hosts.find((host) => host !== first)!;

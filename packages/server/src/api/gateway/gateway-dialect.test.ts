@@ -62,7 +62,7 @@ test("every etcdserverpb message round-trips through the JSON writer and the JSO
   }
 });
 
-test("the gateway's JSON parser accepts the same input as JSON.parse()", () => {
+test("the JSON parser of the 3.4 dialect accepts the same input as JSON.parse()", () => {
   const isTaken = (parse: () => unknown) => {
     try {
       parse();

@@ -101,7 +101,7 @@ test("a watch sends one line per message until its client disconnects", async ()
   assert.equal(lines().length, 3);
 });
 
-test("each stream message up to 4 MiB is one chunk, because clients treat a chunk as a message", async () => {
+test("a stream message is one chunk, even with a value of 600 kB, because clients treat a chunk as a message", async () => {
   const { host, post, json } = await fixture();
   const gone = new AbortController();
   const { body } = await post("/v3/watch", '{"create_request":{"key":"YQ=="}}', gone.signal);

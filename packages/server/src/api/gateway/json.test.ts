@@ -28,7 +28,7 @@ function read<T>(type: MessageType<T>, text: string, form: BytesForm = "base64")
   return messageFromJson(type, [...jsonValues(text, 1)][0], form);
 }
 
-test("every API message round-trips through JSON, with bytes in either encoding", () => {
+test("every etcdserverpb message round-trips through JSON, with bytes in either encoding", () => {
   for (const type of messageTypes.filter(({ typeName }) => typeName.startsWith("etcdserverpb."))) {
     fc.assert(
       fc.property(arbitraryMessage(type), fc.constantFrom<BytesForm>("base64", "utf8"), (message, form) => {

@@ -10,7 +10,7 @@ test("certificateName() returns a certificate's SPIFFE ID instead of its common 
   assert.equal(certificateName({ commonName: "", uris: [id] }, true), id);
 });
 
-test("without a SPIFFE ID, certificateName() returns the common name, or an empty name if the common name looks like a SPIFFE ID", () => {
+test("if SPIFFE IDs are enabled but a certificate has none, its name is the common name, or empty if that looks like a SPIFFE ID", () => {
   assert.equal(certificateName({ commonName: "root", uris: ["urn:uuid:1"] }, true), "root");
   assert.equal(certificateName({ commonName: id }, true), "");
 });

@@ -133,7 +133,7 @@ test("MachineMonitor removes machines down to the active size, but never the lea
   keeper.stop();
 });
 
-test("MachineMonitor removes only a machine that has been unreachable for removeDelay seconds", async () => {
+test("MachineMonitor removes an unreachable machine only after removeDelay seconds", async () => {
   const { removed, gone, pass, start, keeper } = keeping(3, { removeDelay: 5 });
   await start();
   await pass(10);

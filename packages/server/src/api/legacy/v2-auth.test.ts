@@ -98,7 +98,7 @@ for (const { dialect, line } of legacyRights) {
   });
 }
 
-test("the peer port of 0.4 lets only root change machines and configuration", async () => {
+test("the peer port of 0.4 denies a guest changes to machines and configuration, and lets root change the configuration", async () => {
   const { peer } = withAuth("0.4");
   assert.equal((await askHandler(peer, "PUT /v2/admin/config", { json: {} })).status, 401);
   assert.equal((await askHandler(peer, "DELETE /v2/admin/machines/m0")).status, 401);

@@ -151,7 +151,7 @@ test("/version reports the cluster and storage versions, or not_decided and unkn
   });
 });
 
-test("/livez and /readyz list the result of each check, and return 503 if one fails", async () => {
+test("/livez and /readyz list the result of each check with ?verbose, and /readyz also lists them with a 503 if one fails", async () => {
   await expect("/livez", { status: 200, body: "ok\n" });
   await expect("/livez/serializable_read?verbose", { status: 200, body: "[+]serializable_read ok\nok\n" });
   await expect("/readyz?verbose", {
@@ -262,7 +262,7 @@ function headersOf({ headers, commonHeaders }: HttpResponse): Readonly<Record<st
 const ok: HttpResponse = { status: 200, headers: { "Content-Type": "x" }, body: "ok" };
 const open = { hostWhitelist: ["*"], cors: ["*"], refusesCommonNames: () => false };
 
-test("CORS allows every origin by default, and only the listed origins if --cors lists some", async () => {
+test("the CORS headers allow every origin with --cors *, and only the listed origins if --cors lists some", async () => {
   const ask = async (cors: string[], headers: Record<string, string>) =>
     headersOf(await withAccessControl(() => ok, { ...open, cors })(requestOf("/", { headers })));
   assert.deepEqual(await ask(["*"], {}), {

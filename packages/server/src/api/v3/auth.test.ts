@@ -78,7 +78,7 @@ test("a login fails if the user's password is changed while the old one is being
   await assert.rejects(logIn("u"), { code: "authFailed" });
 });
 
-test("no password ever appears in the Raft log, on disk or in the server's log", async () => {
+test("the passwords in UserAdd, UserChangePassword and a failed login appear neither in the WAL nor in the server's log", async () => {
   const lines: string[] = [];
   const note = (message: string, fields?: LogFields) => void lines.push(JSON.stringify([message, fields]));
   const log = { debug: note, info: note, warn: note, error: note };

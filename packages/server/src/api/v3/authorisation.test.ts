@@ -26,7 +26,7 @@ async function verdict(api: ApiMember, { method, request }: AccessCase, token: s
   }
 }
 
-test("every method allows exactly the callers in the access table", async () => {
+test("every method that the test member serves allows exactly the callers in the access table", async () => {
   const api = await ApiMember.start();
   const tokens: Partial<Record<AccessCaller, string>> = { stranger: "abcdefghijklmnop.1" };
   const ask = <Request, Response>(method: MethodInfo<Request, Response>, request: Partial<Request>) =>

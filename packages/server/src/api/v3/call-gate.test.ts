@@ -74,7 +74,7 @@ function fixture() {
 const rangeOf = (serializable: boolean) =>
   RangeRequest.encode(RangeRequest.create({ key: Uint8Array.of(1), serializable }));
 
-test("a learner serves serializable ranges, Status and Snapshot, and rejects everything else", () => {
+test("a learner serves serializable ranges, Status and Snapshot, and rejects other calls such as linearizable ranges, Put and Watch", () => {
   const { member, ask, open } = fixture();
   member.isLearner = true;
   const refused = "etcdserver: rpc not supported for learner";
@@ -87,7 +87,7 @@ test("a learner serves serializable ranges, Status and Snapshot, and rejects eve
   assert.deepEqual(open(Watch.Watch.path).seen, [refused]);
 });
 
-test("without a leader, a call with hasleader=true metadata is rejected, and a call without it is handled", () => {
+test("without a leader, only calls with hasleader=true are rejected: unary ones at once, and streams once the leader is missing", () => {
   const { member, ask, open } = fixture();
   member.leaderId = 0n;
   assert.equal(ask(KV.Range.path, { metadata: required }), "etcdserver: no leader");

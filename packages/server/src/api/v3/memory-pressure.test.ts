@@ -61,7 +61,7 @@ function outcomesOf(...pending: Promise<unknown>[]): string[] {
 }
 
 for (const share of [0.75, 0.9]) {
-  test(`at ${share} of the memory limit, requests wait until usage drops, and fail if it stays high`, async () => {
+  test(`at ${share} of the memory limit, a large put, a large range and a new watch wait until usage drops, and fail if it stays high`, async () => {
     const { pass, call, watch, use } = await fixture();
     const load = () =>
       outcomesOf(call(KV.Put, { key, value: new Uint8Array(400_000) }), call(KV.Range, everything), watch());

@@ -149,7 +149,7 @@ test("a snapshot download that is cancelled at any point closes its backend view
   await takeAll(begin(), settle);
 });
 
-test("the snapshot of a stalled client is aborted, and the unsent size is logged", async () => {
+test("when the call of a stalled client is cancelled, its snapshot view is closed, and the unsent size is logged", async () => {
   const told: [string, LogFields | undefined][] = [];
   const log = { ...silentLogger, warn: (message: string, fields?: LogFields) => void told.push([message, fields]) };
   const { backend, begin, settle, views } = fixture("3.7.0", log);

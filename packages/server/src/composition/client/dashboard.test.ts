@@ -209,7 +209,7 @@ test("with auth enabled, users must log in, and see only the keys that they may 
   );
 });
 
-/** Starts a member on which alice may use the keys below `t/a/`, and read the key `t/b/lock`. */
+/** Starts a member on which alice may read and write the keys below `t/a/`, and the single key `t/b/lock`. */
 async function serveTenants(t: TestContext) {
   const { ask } = await serve(t, { "bcrypt-cost": "6" });
   const callAs = (token?: string) => (path: string, body?: object) =>

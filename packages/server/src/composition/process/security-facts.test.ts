@@ -18,7 +18,7 @@ test("securityFacts() reports only the client listeners that other hosts can rea
   assert.equal(clientsOf("http://0.0.0.0:1,http://[::]:2,http://10.0.0.1:3,http://[fd00::1]:4").length, 4);
 });
 
-test("the TLS flags protect only the https listeners", () => {
+test("securityFacts() applies the TLS flags only to the https listeners", () => {
   const flags = ["--cert-file=c", "--key-file=k", "--client-cert-auth"];
   assert.deepEqual(clientsOf("http://10.0.0.1:1,https://10.0.0.1:2", ...flags), [
     { hasTls: false, verifiesClients: false, trustsSystemCas: false },

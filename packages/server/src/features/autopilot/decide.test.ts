@@ -51,7 +51,7 @@ test("a learner that wants promotion is promoted once it has been healthy for 5 
   assert.equal(decided([{}, down, joined]), "nothing");
 });
 
-test("if the cluster has its expected number of voters, a voter that is unreachable for 20 s is removed to make room for a learner", () => {
+test("with the expected number of voters, one that is unreachable for 20 s is removed to make room for a learner, unless it runs Go etcd", () => {
   assert.equal(decided([{}, {}, { ...down, unreachableMs: 19_999 }, joined]), "nothing");
   assert.equal(decided([{}, {}, { ...down, unreachableMs: 20_000 }, joined]), "remove 3");
   assert.equal(decided([{}, {}, { ...dead, isGo: true }, joined]), "promote 4");
@@ -59,7 +59,7 @@ test("if the cluster has its expected number of voters, a voter that is unreacha
   assert.equal(decided([{}, {}, {}, joined]), "promote 4");
 });
 
-test("with --target-voters, learners are promoted only up to the target, and only dead voters beyond the target are removed", () => {
+test("with --target-voters, learners are promoted only up to the target, and a dead voter is removed only if surplus or replaceable", () => {
   const settings = { ...defaultSettings, targetVoters: 3 };
   assert.equal(decided([{}, {}, joined], { settings }), "promote 3");
   assert.equal(decided([{}, {}, {}, joined], { settings }), "nothing");

@@ -113,7 +113,7 @@ test("StandBy ignores a response that is not a machine list", async () => {
   }
 });
 
-test("StandBy keeps its own polling interval if the cluster's is invalid", async () => {
+test("StandBy polls at most once per second if the cluster's sync interval is invalid", async () => {
   for (const syncInterval of ["soon", null, -1, {}]) {
     const world = new World();
     world.config = { activeSize: 3, removeDelay: 1800, syncInterval };

@@ -49,7 +49,7 @@ function pairOf(ringBytes: number) {
   return { near, received, notifications };
 }
 
-test("records of any size arrive whole and in order, however small the ring", async () => {
+test("records arrive whole and in order, even if they are larger than the ring", async () => {
   for (const seed of [1, 2, 3]) {
     const { near, received } = pairOf(256 << seed);
     const records = recordsOf(seed, 400, 256 << seed);

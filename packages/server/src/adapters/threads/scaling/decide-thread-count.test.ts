@@ -43,7 +43,7 @@ test("a minute of low load halves the number of I/O threads, or reduces two thre
   assert.equal(decide(2, [...repeat(idle, 30), lists, ...repeat(idle, 29)]), 2);
 });
 
-test("the last two I/O threads are stopped only if the sum of their load and the main thread's load is low", () => {
+test("under heavy traffic, the last two I/O threads are stopped only if their load plus the main thread's load is low", () => {
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.2, threadsShare: 0.3 }, 60)), 2);
   assert.equal(decide(2, repeat({ ...lists, mainShare: 0.1, threadsShare: 0.2 }, 60)), 0);
 });

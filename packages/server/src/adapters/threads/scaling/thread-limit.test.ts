@@ -4,7 +4,7 @@ import { silentLogger } from "../../../ports/index.ts";
 import { canTransferSockets } from "../main-side/thread-program.ts";
 import { ioThreadLimit } from "./thread-limit.ts";
 
-test("the auto thread limit is half the cores, at most 8, and 0 on a small machine or if Node cannot transfer sockets", () => {
+test("the auto thread limit is half the cores, capped by memory and at 8, and 0 on a small machine or without socket transfers", () => {
   const warnings: string[] = [];
   const log = { ...silentLogger, warn: (message: string) => void warnings.push(message) };
   const limitOf = (wanted: number | "auto", { cores, gib }: { cores: number; gib: number }) =>
