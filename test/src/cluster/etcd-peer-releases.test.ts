@@ -50,7 +50,7 @@ async function v2(member: ClusterMember, path: string, form?: Record<string, str
   return { status: response.status, node, errorCode, cause };
 }
 
-test("under any leader, each member accepts writes, publishes its URL, and has the same data", options, async () => {
+test("under any leader, each member accepts writes and MemberUpdate, and all have the same data", options, async () => {
   for (const leader of cluster.members) {
     await cluster.lead(leader);
     for (const { name, client, peerUrl } of cluster.members) {

@@ -46,7 +46,7 @@ test(
 );
 
 test(
-  "under any leader, every member accepts writes, leases and transactions, and all stay consistent",
+  "under any leader, every member accepts writes, leases and compactions, and all stay consistent",
   options,
   async () => {
     for (const leader of [...cluster.members, ...cluster.members]) {

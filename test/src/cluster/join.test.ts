@@ -68,7 +68,7 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
 });
 
-test("with authentication on, a member can join only with --join-token-file", async (t) => {
+test("with authentication on and no peer mTLS, a member can join only with --join-token-file", async (t) => {
   const directory = freshDirectory(t);
   const [first, second] = (await nodesIn(directory, 2)) as [Node, Node];
   let server = first.start();

@@ -69,7 +69,7 @@ test("the runbooks of docs/replica.md print the documented output, and a promote
   assert.match(stderr, /warning: the archive reaches revision 10000000\d\d, so the restored cluster reuses revisions/);
 });
 
-test("a three-member replica follows an encrypted archive, refuses writes on every API, and accepts them once promoted", async (t) => {
+test("a three-member replica follows an encrypted archive, refuses gRPC, JSON and v2 writes, and accepts puts once promoted", async (t) => {
   const folder = freshDirectory(t);
   writeFileSync(join(folder, "key"), randomBytes(32).toString("hex"));
   const url = `file://${folder}/archive`;

@@ -220,7 +220,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       );
     });
 
-    test("export, ls and get with --from SNAPSHOT print the same as against the cluster, and reject a corrupt snapshot", async (t) => {
+    test("export, ls and get with --from SNAPSHOT print the same as against the cluster, and get rejects a corrupt snapshot", async (t) => {
       const path = join(freshDirectory(t), "snapshot.db");
       const { revision } = JSON.parse(await etcd.ctl("import - -w json", "s/a: 3\ns/b: 1\ns/c: 2\ns/gone: 1"));
       await etcd.client.call(services.Lease.LeaseGrant, { id: 8n, ttl: 600 });

@@ -123,7 +123,7 @@ test("a password that is not UTF-8 is refused, not altered", async () => {
 });
 
 // This test enables authentication, so it must come last.
-test("every password prompt takes the whole piped line as the password, including its spaces", async () => {
+test("password prompts take the whole piped line as the password, including its spaces", async () => {
   const password = " four words\u00a0as one ";
   const v2 = { ETCDCTL_API: "2" };
   await run("user add root", { stdin: `${password}\r\n`, env: v2 });

@@ -65,7 +65,7 @@ test("top counts the watches of all members; a Go etcd learner blocks new quotas
   assert.equal(keys, "a1\nx\n");
 });
 
-test("quotas and rate limits need root, apply on every API, survive a crash and a restore, and are dropped by export", async (t) => {
+test("only root sets quotas; rate limits apply to gRPC, JSON and v2; both survive a crash and a restore, but not an export", async (t) => {
   const folder = freshDirectory(t);
   const start = async (name: string) => {
     const flags = ["--enable-v2", "--bcrypt-cost", "4"];

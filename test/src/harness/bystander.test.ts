@@ -1,4 +1,4 @@
-/** Checks that the bystander reports the disruptions that it suffers, and nothing else. */
+/** Checks that the bystander reports a lost lock and a missed event, and nothing on an undisturbed cluster. */
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
 import { Bystander } from "./bystander.ts";

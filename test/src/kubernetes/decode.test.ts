@@ -55,7 +55,7 @@ describe("--decode under kube-apiserver", { skip: skipWithout(kubeApiServer, "ku
     await server.stop();
   });
 
-  test("every stored object decodes to what kubectl prints", async (t) => {
+  test("stored objects of at least 25 kinds decode to what kubectl prints, apart from the documented differences", async (t) => {
     // Skip RangeAllocation objects (allocated ports and IP addresses), which the Kubernetes API does not serve.
     const stored = (await storedObjects()).filter(({ kind }) => kind !== "RangeAllocation");
     const kinds = new Set<string>(stored.map(({ kind }) => kind));

@@ -76,7 +76,7 @@ test("docs/metrics.md matches the declared metrics; REWRITE_GOLDEN=1 regenerates
   assert.equal(readFileSync(pagePath, "utf8"), page);
 });
 
-test("docs/metrics.md has every metric that a real member serves, with its type", async (t) => {
+test("docs/metrics.md has every metric that a real member serves, with its type, except process_* and nodejs_*", async (t) => {
   const flags = ["--enable-v2", "--metrics", "extensive"];
   const server = await ServerProcess.start({ binary: join(repositoryRoot, "bin/etcd"), flags });
   t.after(() => server.stop());

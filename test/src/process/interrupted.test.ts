@@ -142,7 +142,7 @@ test("if a member is killed while importing a Go etcd data directory, the next s
   }
 });
 
-test("etcdutl snapshot status, hashkv and snapshot restore fail on a corrupt or truncated snapshot", async () => {
+test("etcdutl snapshot status, hashkv and snapshot restore fail on a corrupt snapshot, and status on a truncated one", async () => {
   const intact = readFileSync(snapshot);
   const flipped = Buffer.from(intact);
   flipped[intact.indexOf("the value")]! ^= 1;

@@ -1,4 +1,4 @@
-/** Tests that streamed responses from a real server with a small memory limit have the same content as buffered ones. */
+/** Tests that large responses, which a real server with a small memory limit streams, arrive complete. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { bin, ServerProcess } from "../harness/index.ts";
@@ -33,7 +33,7 @@ before(async () => {
 });
 after(() => server.stop());
 
-test("the JSON gateway streams a large range", async () => {
+test("the JSON gateway returns all keys and values of a large range", async () => {
   assertComplete(await post<Listed>("range", { ...everything, sort_order: "DESCEND", sort_target: "MOD" }), 40);
 });
 

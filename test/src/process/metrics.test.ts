@@ -28,7 +28,7 @@ function familiesOf(text: string): Set<string> {
   return new Set([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => `${name} ${type}`));
 }
 
-test("every metric of etcd 3.4.23 that applies to a single member is exported, with its type", {
+test("with --compat 3.4, every recorded metric of etcd 3.4.23 is exported with its type, except those listed in `absent`", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const { etcd, endpoint } = await startMember(freshDirectory(t), ["--compat", "3.4"]);
@@ -52,7 +52,7 @@ test("requests are counted by the client's API version; --metrics extensive adds
   await etcd.stop();
 });
 
-test("--listen-metrics-urls serves metrics and health and nothing else", {
+test("--listen-metrics-urls serves /metrics and /health, but not /version", {
   skip: skipWithout("curl"),
 }, async (t) => {
   const path = `${freshDirectory(t)}/metrics.sock`;

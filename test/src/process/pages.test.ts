@@ -1,4 +1,4 @@
-/** Runs the commands of the README and of the operator pages verbatim, except for the server's address. */
+/** Runs those code blocks of the README and of the operator pages that need only a running member, adapted to a test server. */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,7 +47,7 @@ async function serve(
 }
 
 for (const page of ["README.md", "docs/space.md", "docs/monitoring.md", "docs/upgrade.md", "docs/backup.md"]) {
-  test(`the commands of ${page} work as written`, {
+  test(`the commands of ${page} that need only a running member succeed`, {
     skip: skipWithout("curl"),
   }, async (t) => {
     const run = await serve(t);

@@ -65,7 +65,7 @@ test("--peer-skip-client-san-verification accepts a peer whose certificate names
   for (const etcd of members) await etcd.stop();
 });
 
-test("a member without peer TLS settings verifies an https peer against the system's CAs", {
+test("a member without peer TLS settings connects to an https peer whose certificate is from a system CA", {
   skip: skipWithout("openssl"),
 }, async (t) => {
   const dir = freshDirectory(t);

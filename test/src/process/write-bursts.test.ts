@@ -1,4 +1,4 @@
-/** Tests that a real server with a small memory limit throttles bursts of requests on every API before it rejects any. */
+/** Tests bursts of large puts, and which requests a rate limit delays, rejects or exempts, on a server with a small memory limit. */
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
 import { EtcdClient, services } from "@etcd-ts/client";

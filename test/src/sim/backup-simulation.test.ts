@@ -12,6 +12,6 @@ test("the backup archive stays restorable through simulated cluster faults and o
   assert.ok(restored >= 16, `${restored} revisions were restored`);
 });
 
-test("the same seed produces the same archive", async () => {
+test("the same seed produces an archive with the same object names", async () => {
   assert.deepEqual((await simulateBackup(7, 5)).objectNames, (await simulateBackup(7, 5)).objectNames);
 });

@@ -1,5 +1,5 @@
 /**
- * Plants a bug in each phase of a member's lifecycle, and checks that every simulation reports it. An `AssertionError` is reported
+ * Plants a bug in each phase of a member's lifecycle, and checks that the simulations report it. An `AssertionError` is reported
  * as soon as it is created. A `TypeError` is reported only if it propagates, so planting one also shows that no excuse or `catch`
  * in the simulation swallows the error.
  */
@@ -29,7 +29,7 @@ interface Run {
 
 interface TestedWorld {
   readonly name: string;
-  /** The lifecycle phases that a member goes through in this simulation. */
+  /** The lifecycle phases in which a bug is planted in this simulation. */
   readonly phases: readonly Phase[];
   /** For each phase that seed 1 does not reach, the seed to use instead. */
   readonly pins?: Partial<Record<Phase, number>>;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { simulateQuotas } from "./quota-simulation.ts";
 
-test("quotas are never exceeded, and are equal on all members after crashes and snapshots", async () => {
+test("fixed quotas are never exceeded, and limits and usage are equal on all members after crashes and snapshots", async () => {
   let rejected = 0;
   let snapshots = 0;
   for (let seed = 1; seed <= 4; seed++) {

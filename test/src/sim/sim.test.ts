@@ -19,7 +19,7 @@ test("clusters of 1 to 7 members keep their guarantees through crashes, power cu
   }
 });
 
-test("--force-new-cluster loses only entries that the surviving member cannot know to be committed", async () => {
+test("--force-new-cluster loses some writes, but none that the survivor acknowledged and had time to persist as committed", async () => {
   const { steps: all, ...plan } = createPlan({ seed: 1, seconds: 3, hosts: 3 });
   // Omit the authentication steps, because `--force-new-cluster` could lose users and roles too.
   const steps = all.filter(({ what: { kind } }) => !/^(auth|intrusion)/.test(kind));

@@ -91,6 +91,6 @@ testSamples("contractRule() refuses", contractRule, [
 testSamples("contractRule() accepts", contractRule, [
   { name: "five words", path, text: "/** Members except this one, sorted. */\nexport const a = 1;", expected: [] },
   { name: "a short comment with a tag", path, text: "/** @deprecated Use b. */\nexport const a = 1;", expected: [] },
-  { name: "short comments inside functions", path, text: "/* one. */\n// two.\na();", expected: [] },
+  { name: "short comments that are not doc comments", path, text: "/* one. */\n// two.\na();", expected: [] },
   { name: "short comments in tests", path: "packages/raft/src/log.test.ts", text: "/** One. */\na();", expected: [] },
 ]);

@@ -19,7 +19,7 @@ function expectNone(findings: readonly Finding[]): void {
 
 const rules: readonly { readonly promise: string; readonly rule: Rule }[] = [
   { promise: "code imports only lower layers, through index.ts or package names", rule: importRule },
-  { promise: "only adapters use the clock, random numbers, the process and the event loop", rule: globalRule },
+  { promise: "in packages, only adapters and tests use the clock, randomness or the event loop", rule: globalRule },
   { promise: "no function exceeds its line limit", rule: functionSizeRule },
   { promise: "no file exceeds its line limit", rule: fileSizeRule },
   { promise: "no spread operator is applied to an object literal", rule: literalSpreadRule },
@@ -50,7 +50,7 @@ test("no tracked file contains a machine-specific path or a private registry hos
   expectNone(trackedPaths().flatMap((path) => textFindings(path, readText(path) ?? "")));
 });
 
-test("docs/architecture.md names only files that exist", () => {
+test("docs/architecture.md names only TypeScript files that exist", () => {
   const named = [...(readText("docs/architecture.md") ?? "").matchAll(/`([\w/.-]+\.ts)`/g)].map(([, path]) => path);
   assert.ok(named.length > 10);
   const tracked = trackedPaths();

@@ -183,7 +183,7 @@ test("an idle primary's heartbeats bound a replica's lag; once the primary stops
   assert.ok(replica.status().lagMs >= 80 * intervalMs && !replica.status().primaryMayRun);
 });
 
-test("a busy cluster averages at most 1.3 S3 requests per upload interval, and an idle cluster or replica at most 0.1", async () => {
+test("a busy cluster averages at most 1.3 PUT and LIST requests per upload interval, and an idle cluster or replica at most 0.1", async () => {
   const { world, production, idle, act } = await fixture(3);
   for (const host of production.hosts) production.kill(host);
   production.schedule = { snapshotIntervalMs: 21_600 * intervalMs, retentionMs: 604_800 * intervalMs };
