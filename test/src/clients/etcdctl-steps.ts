@@ -1,6 +1,6 @@
 /**
  * The etcdctl calls in order, each running on the state that the earlier ones left. The same table runs against etcd-ts
- * and the real etcd, and the output must be equal except for IDs, times and sizes.
+ * and the real etcd, and the output must be equal except for what `etcdctl.ts` masks, such as IDs, times and sizes.
  */
 
 /** One etcdctl command that uses the v3 API. */

@@ -1,6 +1,6 @@
 /**
  * The etcdctl v2 calls in order, each running on the state that the earlier ones left. The same table runs against
- * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs and Raft's counters.
+ * etcd-ts and the real etcd with `--enable-v2`, and the output must be equal except for IDs, addresses, times and Raft's counters.
  */
 
 /** One etcdctl command that uses the v2 API. */

@@ -1,7 +1,7 @@
 /**
  * Compares our etcdctl with the real one, command by command: the same command lines against two fresh servers of the same kind. Times,
- * sizes, Raft counters and lease IDs are masked, because they differ between runs. All other output must be the same,
- * and so must the exit code. The log lines of Go's client are removed from stderr.
+ * sizes, hashes, ports, Raft counters and lease IDs are masked, because they differ between runs. All other output must be the same,
+ * and so must the exit code. Log lines, warnings, and the help and version lines that only our etcdctl has are removed.
  */
 import { runProgram, ServerProcess } from "../harness/index.ts";
 import { type OwnStep, ownEtcdctlSteps } from "./own-etcdctl-steps.ts";

@@ -155,7 +155,7 @@ async function compare(ours: Promise<Shown[]>, wanted: Promise<Shown[]>): Promis
   return expectSame(...(await Promise.all([ours, wanted])));
 }
 
-/** Throws unless both runs made the same calls with the same output. Returns a summary. */
+/** Throws unless both runs made the same number of calls, with the same output. Returns a summary. */
 function expectSame(ours: readonly Shown[], wanted: readonly Shown[]): string {
   const differences = ours.flatMap(({ command, output }, index) => {
     const expected = wanted[index]?.output;

@@ -42,7 +42,7 @@ export function grpcChecks(options: ReplayOptions): Check[] {
   });
 }
 
-/** Returns the checks that replay the HTTP recordings of some dialects. Throws if the folder has none for any of them. */
+/** Returns the checks that replay the HTTP recordings of some dialects. Throws if not one of them has a recording. */
 export function httpChecks(dialects: readonly Dialect[], options: ReplayOptions): Check[] {
   const sets = dialects.map((dialect) => ({ dialect, recordings: readHttpRecordings(httpFolder(), dialect) }));
   if (sets.every(({ recordings }) => recordings.length === 0)) {

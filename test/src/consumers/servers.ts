@@ -12,7 +12,7 @@ const until = (what: string, holds: () => Promise<boolean>) =>
   eventually(what, async () => (await holds()) || undefined, waitMs);
 const request = (url: string, init: RequestInit = {}) => fetch(url, { ...init, signal: AbortSignal.timeout(30_000) });
 
-/** Checks that Traefik adds and removes routes as their keys change, also after etcd has restarted. */
+/** Checks that Traefik adds and removes routes as their keys change, and still adds one after etcd has restarted. */
 export async function checkTraefik(stage: Stage, installed: string): Promise<void> {
   const [port] = await freePorts(1);
   const addRoute = async (name: string) => {
@@ -106,7 +106,7 @@ export async function checkVault(stage: Stage, installed: string): Promise<void>
   assert.match(await (await request(`${second.url}/cubbyhole/note`, { headers })).text(), /"text":"survives"/);
 }
 
-/** Checks that a SeaweedFS filer stores, lists and deletes directory entries, also after etcd has restarted. */
+/** Checks that a SeaweedFS filer stores directory entries, and reads, lists and deletes them after etcd has restarted. */
 export async function checkSeaweedFs(stage: Stage, installed: string): Promise<void> {
   stage.write(
     "filer.toml",

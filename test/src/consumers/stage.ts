@@ -8,7 +8,7 @@ import { EtcdClient } from "@etcd-ts/client";
 import { services } from "@etcd-ts/proto";
 import { Program, ServerProcess } from "../harness/index.ts";
 
-/** The login that every consumer uses. */
+/** The login of every consumer that runs with authentication. */
 export const login = { username: "root", password: "consumer-secret" } as const;
 
 const outputKept = 4_000;

@@ -1,5 +1,5 @@
 /**
- * Dashboard scenario that kills the leader of three members. The page must report the loss at once, and a page that is opened
+ * Dashboard scenario that kills the leader of three members. The page must report the loss within 4 s, and a page that is opened
  * later must still show the event.
  */
 import assert from "node:assert/strict";

@@ -1,6 +1,6 @@
 /**
- * Dashboard scenario that checks that another website in the same browser can neither write to the member nor read from it, under
- * any host name.
+ * Dashboard scenario that checks that another website in the same browser can neither write to the member nor read from it, even
+ * under a host name that resolves to the member.
  */
 import assert from "node:assert/strict";
 import { createServer } from "node:http";

@@ -66,7 +66,7 @@ export class ChartRelease {
     await this.expectVoters(size);
   }
 
-  /** Resolves when exactly the first `size` pods are members, all are voters, and all are ready. */
+  /** Resolves when exactly the first `size` pods are voters, and all of them are ready. Learners are ignored. */
   async expectVoters(size: number): Promise<void> {
     const ordinals = Array.from({ length: size }, (_, ordinal) => ordinal);
     const check = async () => {

@@ -23,8 +23,8 @@ interface Stage {
 }
 
 /**
- * Builds the image from a clone of the working tree's HEAD, or from the release archive. Then checks that it serves a put when run
- * as an arbitrary user.
+ * Builds the image from a clone of the working tree's HEAD, or from the release archive. Then checks that it serves a put. Under
+ * root, the server runs as an arbitrary user.
  */
 export async function checkImage(dir: string, { fromClone }: { readonly fromClone: boolean }): Promise<void> {
   const context = join(dir, "context");

@@ -1,6 +1,6 @@
 /**
  * Runs the members of the compose file as local processes, plus a replica cluster and a journal server. Scrapes all with a real
- * Prometheus, and runs every query of `deploy/`.
+ * Prometheus, runs every query of the Grafana dashboard, and reads the metrics that the alert rules use.
  */
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -74,7 +74,7 @@ async function hasData(port: number, query: string): Promise<true | undefined> {
   return data.result.some(({ value }: Message) => Number.isFinite(Number(value[1]))) || undefined;
 }
 
-/** Returns the queries of the dashboard with its variables filled in, and the metrics that the alert rules read. */
+/** Returns the queries of the dashboard with its variables filled in, and the metrics of the alert rules except `failureMetrics`. */
 function queries(): string[] {
   const { panels, templating } = JSON.parse(readFileSync(join(deployDir, "grafana/dashboard.json"), "utf8"));
   const expressions: string[] = panels.flatMap(({ targets = [] }: Message) => targets.map(({ expr }: Message) => expr));

@@ -1,7 +1,7 @@
 /**
  * Uses strace to fail the system calls of real LMDB with EIO or ENOSPC, one call per run. It covers each write, sync and rename of
  * commits, of a defragmentation and of a store replacement. The process must not die of a signal, or sync a file again after a
- * failed sync. The store must then hold its last durable commit or the one in flight. Finally, a real server gets the same faults,
+ * failed sync. The store must then hold its last durable commit or the one in flight. Finally, a real server gets two such faults,
  * must exit with 1, and must lose no acknowledged put.
  */
 import assert from "node:assert/strict";
@@ -146,7 +146,7 @@ async function tryFaults(template: string, faults: readonly string[]): Promise<s
   return summary;
 }
 
-/** Runs the faults suite, and returns the exit code. `--every N` injects only every Nth fault. */
+/** Runs the faults suite, and returns the exit code. `--every N` injects only every Nth fault, and all `fdatasync` faults. */
 export const main = defineSuite({
   name: "faults",
   options: { every: 1 },

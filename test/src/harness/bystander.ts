@@ -28,7 +28,7 @@ export interface BystanderOptions {
 
 /** The problems and statistics that a bystander has recorded. */
 export interface BystanderReport {
-  /** One line for each lost lease or lock, missed event, stalled watch and rejected request. Empty if there were none. */
+  /** One line for each lost lease or lock, missed event, stalled watch and rejected request, up to 100. Empty if there were none. */
   readonly problems: readonly string[];
   /** One line for each lost lease, lock or event that does not count as a violation. */
   readonly excused: readonly string[];

@@ -43,7 +43,7 @@ export function postgresDirectory(): string {
 /** Settings for postgresql.conf, such as `{ fsync: "off" }`. */
 export type PostgresSettings = Readonly<Record<string, string>>;
 
-/** One PostgreSQL server. The superuser `postgres` needs no password; all other users do. */
+/** One PostgreSQL server. The superuser `postgres` needs no password; over TCP, all other users do. */
 export class PostgresProcess {
   readonly port: number;
   readonly dataDir: string;

@@ -1,4 +1,4 @@
-/** Measures the size of the files below a directory, for simulated disks. It uses only `node:fs`, so that a server can preload it. */
+/** Measures the size of the files below a directory, for simulated disks. It imports only built-ins, so a server can preload it. */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 

@@ -1,6 +1,6 @@
 /**
  * Tests the packages as users get them: installed into an empty folder by a package manager, from a tarball of `npm pack` or from
- * git. Each installation then runs the server, the command line, and programs that are type-checked and bundled.
+ * git. Each installation then runs programs that are type-checked and bundled, and, if it has them, the server and the command line.
  *
  * `--all` runs every package manager with every source, and Vitest and Jest. Arguments such as `22 24` name further releases of
  * Node. Commit your changes first, because some cases install from git.

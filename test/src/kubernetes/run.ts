@@ -1,7 +1,7 @@
 /**
  * Tests a Kubernetes control plane with an upgrade and a corrupt store. Three members of the latest release, with mutual TLS and
  * authentication, serve a real kube-apiserver under load. They are upgraded one at a time; on the way one member's store is corrupted and
- * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal.
+ * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal. `failover.ts` has the other checks.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";

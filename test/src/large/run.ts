@@ -1,7 +1,7 @@
 /**
  * Loads a server with large values and reads all of them in one response while small calls run. Reports the latency of
  * those calls and the server's memory growth, also with several readers, a slow reader, and RangeStream. It checks only
- * what must hold on any machine: complete responses and bounded memory.
+ * what must hold on any machine: complete responses and bounded memory. `--strict` also checks the latency.
  */
 import assert from "node:assert/strict";
 import { fork } from "node:child_process";

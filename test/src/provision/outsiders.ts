@@ -67,7 +67,7 @@ export class Outsider {
   }
 }
 
-/** Asserts that a member's ports accept the certificates that are meant for them, and no others. */
+/** Asserts that a member's client port accepts the admin's certificate, and that both ports reject certificates not meant for them. */
 export async function expectSeparatePorts(
   cluster: GeneratedCluster,
   { name, client, peer }: { name: string; client: string; peer: string },

@@ -5,6 +5,8 @@
  * - `$s`: text in which `<+6>` is the base index plus 6, `<+6:20>` the same padded to 20 digits, and `<<` a literal `<`.
  * - `$ttl` and `$exp`: a TTL or the time until an expiration, in seconds and with a tolerance.
  * - `$any`: a value that varied between the recorder's runs. If it is `optional`, the field may be absent.
+ *
+ * The order of v2 nodes in a list, and the patch level of a version, are not compared.
  */
 import { isObject, type Json, type JsonObject, mismatch, sortedBy, valueAt } from "../json.ts";
 import type { Observed } from "./observe.ts";

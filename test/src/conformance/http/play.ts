@@ -26,7 +26,7 @@ const paddingWrites = [1, 7, 12];
 const repeatConnections = 8;
 const recordedResponseMsMax = 5_000;
 
-/** Replays a recording and deletes its keys. Returns a result for each recorded response. */
+/** Replays a recording and, unless it is `isolated`, deletes its keys. Returns a result for each recorded response. */
 export async function replayHttp(
   { scenario, responses }: HttpRecording,
   { target, isStrict = false }: { target: Target; isStrict?: boolean },
