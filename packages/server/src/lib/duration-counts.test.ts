@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { DurationCounts, quantileMs } from "./duration-counts.ts";
 
-test("quantileMs() is within 25 % of the true duration", () => {
+test("quantileMs() is within 26 % of the true duration, for durations from 4 µs to 10 minutes", () => {
   const durations = fc.array(fc.integer({ min: 4, max: 600_000_000 }), { minLength: 1, maxLength: 50 });
   fc.assert(
     fc.property(durations, fc.constantFrom(0.5, 0.99, 1), (microseconds, share) => {

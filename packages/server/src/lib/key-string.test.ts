@@ -3,7 +3,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { keyBytes, keyString } from "./key-string.ts";
 
-test("keyBytes() inverts keyString() for every byte and any length", () => {
+test("keyBytes() inverts keyString() for every byte value, in a long array, and for an empty array", () => {
   const all = Uint8Array.from({ length: 10_000 }, (_, i) => i & 255);
   assert.deepEqual(keyBytes(keyString(all)), all);
   assert.deepEqual(keyBytes(keyString(new Uint8Array(0))), new Uint8Array(0));

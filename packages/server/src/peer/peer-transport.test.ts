@@ -62,7 +62,7 @@ const young = recordedEntries["3.7.1"];
 const dataIn = (messages: readonly Message[]) =>
   messages.flatMap(({ entries }) => entries.map(({ data }) => toHex(data)));
 
-test("version and attribute entries are converted to the format of each Go release, and sent unchanged to etcd-ts", () => {
+test("cluster version entries are converted to the formats of Go etcd 3.4 and 3.7, and sent unchanged to etcd-ts", () => {
   const { network, connect, send } = fixture();
   const seen: Record<string, string> = {};
   for (const [name, headers] of [

@@ -109,7 +109,7 @@ test("any sequence of MsgApp messages round-trips through the append stream code
   );
 });
 
-test("any sequence of messages round-trips through the message stream codec, however the bytes are split into chunks", () => {
+test("any sequence of append responses round-trips through the message stream codec, however the bytes are split into chunks", () => {
   fc.assert(
     fc.property(fc.array(fc.nat({ max: 1000 })), fc.array(fc.integer({ min: 1, max: 30 })), (indexes, cuts) => {
       const messages = indexes.map((index) => ({ ...newMessage(MessageType.appResp, 2n), from: 1n, index }));

@@ -174,7 +174,7 @@ test("without a leader, the witness status is stopped rather than degraded, and 
   assert.equal(follower.member!.witness.report().isDegraded, false);
 });
 
-test("an outage of the witness store delays no shutdown, and makes only a restarted follower report that it is not ready", async () => {
+test("during an outage of the witness store, a follower shuts down promptly, and only a restarted follower is not ready", async () => {
   const { site, leader, follower } = await readySite();
   site.isStoreDown = true;
   await site.wait(11_000);
@@ -190,7 +190,7 @@ test("an outage of the witness store delays no shutdown, and makes only a restar
   assert.match((await site.whyNotReady(follower))!, /cannot use the witness/);
 });
 
-test("a witness store that hangs delays a shutdown by at most five seconds", async () => {
+test("a witness store that hangs delays a shutdown by less than 5.5 s", async () => {
   const { site, follower } = await readySite();
   site.delayMs = 1e9;
 

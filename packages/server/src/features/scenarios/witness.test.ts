@@ -81,7 +81,7 @@ for (const victim of ["leader", "follower"]) {
   });
 }
 
-test("an unreachable witness is reported by background checks before it is needed, and delays no write", async () => {
+test("an unreachable witness is reported by background checks before it is needed, and a write still succeeds", async () => {
   const site = await new Site().found(2);
   await site.expect(/^ready$/);
   site.mode = "down";

@@ -147,7 +147,7 @@ for (const [title, fault] of Object.entries(faults)) {
   });
 }
 
-test("a copy of a data directory cannot use the witness, and does not disturb the original", async () => {
+test("an outdated copy of a data directory cannot use the witness, and does not disturb the original", async () => {
   const { store, client, disk, start } = await setUp();
   const beforeFirstUse = await newDisk(disk);
   await client.check();

@@ -82,7 +82,7 @@ test("a watch never goes back in revisions when its member catches up from a sna
   );
 });
 
-test("a second snapshot that arrives during the first one crashes no member (etcd-io/etcd#18055)", async () => {
+test("a member that catches up while the leader takes more snapshots does not crash, and gets the same data (etcd-io/etcd#18055)", async () => {
   const { cluster, leader } = await started(3, { snapshotCount: 10, snapshotCatchupEntries: 1 });
   const late = others(cluster, leader)[0]!;
   await cluster.kill(late);
@@ -131,7 +131,7 @@ test("a leader that was paused and replaced serves no stale read (etcd-io/etcd#2
   assert.ok(typeof told === "string" || told >= least, `told revision ${told}, written was ${least}`);
 });
 
-test("a read that is in flight during an election is not confirmed by the old leader (etcd-io/etcd#21378)", async () => {
+test("no member serves a stale read while a replaced leader resumes and rejoins (etcd-io/etcd#21378)", async () => {
   const { cluster, leader } = await started(3);
   const { successor, follower } = await stopAndReplace(cluster, leader);
   const responses: (readonly [number, Promise<number | string>])[] = [];

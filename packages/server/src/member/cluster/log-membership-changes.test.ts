@@ -7,7 +7,7 @@ const member = (id: bigint, changes: Partial<ReadonlyMember> = {}): ReadonlyMemb
   return { id, name: "", peerUrls: [`http://m${id}:2380`], clientUrls: [], isLearner: false, ...changes };
 };
 
-test("each membership change is logged in etcd's wording; changes of names and client URLs are not", () => {
+test("additions, removals, promotions and new peer URLs are logged in etcd's wording; a change of name is not", () => {
   const lines: string[] = [];
   const log = { info: (what: string, fields = {}) => void lines.push(`${what} ${Object.values(fields).join(" ")}`) };
   const before = [member(1n), member(2n), member(3n, { isLearner: true }), member(4n)];

@@ -108,7 +108,7 @@ test("without the strict reconfiguration check, additions and removals are propo
   assert.equal(configured.length, 2);
 });
 
-test("a learner is promoted when it has 90 % of the leader's log, and every outcome is counted", async () => {
+test("a learner is promoted when it has 90 % of the leader's log, and the leader counts successes and refusals", async () => {
   const { matches, counted, changes } = fixture();
   matches.set(4n, 89);
   const notReady = "etcdserver: can only promote a learner member which is in sync with leader";

@@ -65,7 +65,7 @@ test("a member stops retrying its campaign once a leader is known", () => {
   assert.equal(facts.campaigns, 0);
 });
 
-test("learners never campaign, and no member campaigns early without pre-vote", () => {
+test("ElectionRetry starts no campaign on a learner, or without pre-vote", () => {
   for (const options of [{ mayStand: false }, { preVote: false }]) {
     const { clock, facts, lose } = fixture(options);
     lose();

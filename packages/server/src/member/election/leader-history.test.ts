@@ -52,7 +52,7 @@ test("the leader reports a timeout as 'connection lost' unless it was connected 
   assert.equal(textAt(50), timeout);
 });
 
-test("without a leader, a timed-out request gets the generic timeout error, which names no cause", () => {
+test("without a leader, a request that was proposed and timed out gets the generic timeout error, which names no cause", () => {
   const { state, textAt } = fixture();
   state.leader = 0n;
   assert.equal(textAt(50), timeout);

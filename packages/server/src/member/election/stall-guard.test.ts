@@ -70,7 +70,7 @@ test("a slow disk that still completes writes does not count as hung", () => {
   assert.equal(state.given, 0);
 });
 
-test("a leader whose event loop stalled transfers leadership at the next tick", () => {
+test("a leader whose event loop stalled transfers leadership one tick after the tick that detects the stall", () => {
   const { clock, state, guard, pass } = fixture();
   pass(500);
   clock.advance(1_001);

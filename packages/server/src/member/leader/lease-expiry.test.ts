@@ -63,7 +63,7 @@ test("a leader that is re-elected during its quorum check revokes no lease that 
   assert.deepEqual(revoked.sort(), [1n, 2n]);
 });
 
-test("lease checkpoints exist only while every member is known to run etcd-ts", () => {
+test("lease checkpoints are written only while every member is known to run etcd-ts, and are withdrawn when a Go member appears", () => {
   const { clock, lessor, cluster } = fixture();
   lessor.grant(3n, 3600);
   const countAfter = (hasGoMember: boolean | undefined, ms: number) => {

@@ -73,7 +73,7 @@ test("while a member's version is unknown, a new cluster gets version 3.0.0 and 
   assert.deepEqual(old.state.proposed, []);
 });
 
-test("the cluster version is raised when the last old member has been replaced, and never lowered", async () => {
+test("the cluster version is raised when the last old member has been replaced, and is not lowered if an older one appears", async () => {
   const { releases, state, monitor, pass } = fixture({ 2: "3.6.5", 3: "3.7.0" }, "3.6.0");
   monitor.look();
   await pass(6_000);

@@ -192,7 +192,7 @@ test("a leader that is not busy starts a batch while others are in flight", () =
   assert.deepEqual(withBatchUnderWay({ isBusy: false }).appended, [1, 1, 1, 1]);
 });
 
-test("after a commit, a busy leader sends all queued proposals in one batch, with the commit index", () => {
+test("after a commit, a busy leader appends all queued proposals in one batch, and sends them with the commit index", () => {
   const { clock, driver, appended, sent, hear } = withBatchUnderWay({ isBusy: true });
   assert.deepEqual(appended, [1]);
   sent.length = 0;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { BareHost, put } from "../testing/index.ts";
 
-test("a single member never fsyncs on the event loop, where a hung disk would make it unresponsive", async () => {
+test("a single member does not fsync its puts on the event loop, where a hung disk would make it unresponsive", async () => {
   const host = new BareHost();
   const { disk } = host;
   let blockingSyncs = 0;

@@ -131,7 +131,7 @@ test("a proposal whose isWanted() returns false is not submitted, and fails with
   assert.deepEqual(outcomes, ["1:etcdserver: leader changed"]);
 });
 
-test("proposals are split into batches of about 1 MiB, and a larger proposal gets a batch of its own", () => {
+test("proposals are split into batches of at most 1 MiB, and a larger proposal gets a batch of its own", () => {
   const { clock, batches, sizes, addSized } = fixture();
   for (const [id, kib] of [500, 500, 100, 2000, 1, 1].entries()) addSized(id, kib * 1024);
   clock.runTurn();

@@ -73,7 +73,7 @@ test("confirming a read index round also confirms earlier rounds, but no later o
   assert.equal(reads.unconfirmed, 3);
 });
 
-test("a late confirmation of an earlier round does not lower a read's index", () => {
+test("a second confirmation of a round does not lower a read's index", () => {
   const { reads, add, seen } = queue();
   add("a");
   reads.startRound(0);

@@ -1,4 +1,4 @@
-/** Counts the messages per request in a cluster of three, with network and fsync latency. */
+/** Counts the messages per request in a cluster of three, with network latency. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
@@ -41,7 +41,7 @@ async function messagesPerCall(call: Call, clients: number) {
   return messages / calls;
 }
 
-test("a single put costs three messages per follower: the entry, the acknowledgement and the commit index", async () => {
+test("a single put costs under 7.5 messages, about three per follower: the entry, the acknowledgement and the commit index", async () => {
   const messages = await messagesPerCall(put, 1);
   assert.ok(messages < 7.5, `${messages} messages for a put`);
 });

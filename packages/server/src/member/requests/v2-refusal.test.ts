@@ -31,7 +31,7 @@ test("v2 writes are refused while a member runs etcd 3.6 or later, and the error
   for (const method of ["POST", "DELETE", "CAS"]) assert.match(answer([etcd("3.6.0")], method)!, /^m2 runs etcd 3.6.0/);
 });
 
-test("v2 reads and TTL expiry continue in a cluster with etcd 3.6", () => {
+test("v2 reads and TTL expiry continue in a cluster with etcd 3.7", () => {
   for (const method of ["QGET", "SYNC"]) assert.equal(answer([etcd("3.7.1")], method), undefined);
 });
 

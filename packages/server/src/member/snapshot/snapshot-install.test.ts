@@ -1,4 +1,4 @@
-/** Interrupts a snapshot installation at every disk operation. The member must restart with its old state or with the snapshot. */
+/** Interrupts a snapshot installation at every disk operation. The member must then restart and catch up. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DeleteRangeRequest, PutRequest } from "@etcd-ts/proto";

@@ -57,7 +57,7 @@ function fixture(
   return { seen, snapshotter, raftLog, clock };
 }
 
-test("a snapshot is taken after the backend commit, and the log is compacted up to it", async () => {
+test("a snapshot is taken after the backend commit, and the log is compacted up to it, less snapshotCatchupEntries", async () => {
   const { seen, snapshotter, raftLog } = fixture(async () => {});
   snapshotter.applied(10, confState);
   await snapshotter.idle();

@@ -23,7 +23,7 @@ async function contentOf(pairs: ReadonlyMap<string, Uint8Array>): Promise<Uint8A
   return Buffer.concat(await collect(encodeContent(backend.view())));
 }
 
-test("a store's content decodes however its bytes are split into chunks", async () => {
+test("a store's content decodes from chunks of any size from 1 to 50 bytes", async () => {
   const value = fc.uint8Array({ maxLength: 60 });
   const pairs = fc.array(fc.tuple(fc.string({ minLength: 1, maxLength: 20, unit: "grapheme-ascii" }), value));
   await fc.assert(

@@ -1,6 +1,7 @@
 /**
  * Restore, v2 backup, import and export are interrupted at every file operation: by a kill, by a power cut that loses unsynced
- * writes, and by an I/O error. Afterwards the old state or the new one is intact, and running the operation again completes it.
+ * writes, and by an I/O error (a v2 backup only by a power cut).
+ * Afterwards the old state or the new one is intact, and running the operation again completes it.
  */
 
 import assert from "node:assert/strict";

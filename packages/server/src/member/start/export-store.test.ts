@@ -46,7 +46,7 @@ interface Left {
   readonly state: unknown;
 }
 
-/** Creates the directory of a member that was stopped, or was killed with half of its writes only in the log. */
+/** Creates the directory of a member that was stopped, or was killed with its last writes only in the log. */
 async function leave(started: Partial<MemberOptions>, { isKilled = false } = {}): Promise<Left> {
   const host = new BareHost();
   const first = await host.start(started);
@@ -109,7 +109,7 @@ test("an interrupted export leaves the member unchanged, and never leaves incomp
   assert.ok(refusals > 0);
 });
 
-test("exporting v2 keys to a release without v2 is refused, unless their loss is accepted", async () => {
+test("exporting v2 keys to a release without v2 is refused with the advice to use --drop-v2, and leaves the member unchanged", async () => {
   const { host, state } = await leave({});
   await assert.rejects(exported(host), /contains v2 keys, which etcd 3\.7 does not support: .* --drop-v2/);
   assert.deepEqual(await stateOf(await host.start()), state);

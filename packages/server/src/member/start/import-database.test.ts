@@ -138,7 +138,7 @@ class LostBackend extends MemoryBackend {
 
 for (const step of [0, 1, 2]) {
   for (const isDone of [false, true]) {
-    test(`an import that crashes ${isDone ? "after" : "before"} step ${step} has either no effect or its full effect`, async () => {
+    test(`an import that crashes ${isDone ? "after" : "before"} step ${step} is completed by the next start`, async () => {
       const { host, end, state } = await leave(early);
       host.disk.place(`${snapshots}/db`, end);
       const { openBackend } = host;

@@ -81,7 +81,7 @@ async function writtenDisk({ unrecorded }: { unrecorded: boolean }): Promise<Fak
   return disk;
 }
 
-/** Opens the storage. Returns the log's first and last index, and how often each segment was opened. */
+/** Opens the storage. Returns the snapshot's index, the log's last index, and how often each segment was opened. */
 async function reopened(disk: FakeDisk) {
   const opens = new Map<string, number>();
   const open: Disk["open"] = (path, mode) => {

@@ -84,7 +84,7 @@ test("a member that its peers know, but that has never served clients, may still
   assert.equal(member.memberId, idOf(urls.a));
 });
 
-test("when a member bootstraps, unresponsive peers delay its start by at most a second", async () => {
+test("when a member bootstraps, unresponsive peers delay its start by at most 1.1 s", async () => {
   const host = new BareHost();
   host.peerClient = { ask: () => new Promise<PeerResponse>(() => {}) };
   const begun = host.begin(flags());

@@ -69,7 +69,7 @@ test("a member whose WAL begins at the first entry rebuilds its store from the W
   await cluster.until(() => countOf(host.member!) === 5);
 });
 
-test("the rebuild of a single member whose WAL was truncated fails with the advice to restore, and keeps the corrupt store", async () => {
+test("the rebuild of a single member whose log begins at a snapshot fails with the advice to restore, and keeps the corrupt store", async () => {
   const cluster = await BareCluster.start(1, { snapshotCount: 10 });
   await putSome(cluster, 25);
   await cluster.pass(2_000);

@@ -106,7 +106,7 @@ for (const [what, changes, complaint] of [
   ["a bump that passes the limit with the snapshot's revision", { revisionBump: 9e15 - 4 }, /is too large/],
   ["a snapshot that fails its check", { verify: () => Promise.reject(new Error("sha256")) }, /sha256/],
 ] as const) {
-  test(`restoreMember() refuses ${what} and writes nothing`, async () => {
+  test(`restoreMember() refuses ${what} and leaves no data directory`, async () => {
     const host = new BareHost();
     await assert.rejects(restore(host, changes), complaint);
     assert.equal(await host.disk.stat("m1.etcd"), undefined);

@@ -29,7 +29,7 @@ test("a power cut loses unsynced data", async () => {
   assert.equal(text(disk.cutPower({ survival: "none" }).contents("d/f")), "old ");
 });
 
-test("a power cut always keeps synced data", async () => {
+test("a power cut keeps synced data", async () => {
   const disk = new FakeDisk({ random: new SeededRandom(1) });
   await durableFile(disk);
   const file = await disk.open("d/f", "write");

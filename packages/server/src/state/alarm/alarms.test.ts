@@ -44,7 +44,7 @@ test("the alarm type NONE cannot be raised or cleared, and get(NONE) lists alarm
   assert.deepEqual(alarms.get(AlarmType.CORRUPT), [{ memberId: 2n, alarm: AlarmType.CORRUPT }]);
 });
 
-test("get() lists alarms in the order in which they were raised", () => {
+test("get() lists the alarms of one type in the order in which they were raised", () => {
   const alarms = new Alarms({ backend: new MemoryBackend(), metrics: new RecordedMetrics() });
   alarms.activate(900n, AlarmType.NOSPACE);
   alarms.activate(77n, AlarmType.NOSPACE);

@@ -93,7 +93,7 @@ test("invalid user, role and permission changes return etcd's errors, and leave 
   assert.equal(store.revision, revision);
 });
 
-test("permissions are sorted by key, and granting one again changes its type", () => {
+test("permissions are sorted by key, and granting a key's first permission again changes its type", () => {
   const { store } = populated();
   const granted = () =>
     store

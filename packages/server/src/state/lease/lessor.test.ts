@@ -246,7 +246,7 @@ describe("restart and checkpoints", () => {
     assert.equal(next.timeToLive(1n)?.ttl, 1000);
   });
 
-  test("a checkpoint never lengthens a lease, and one for an unknown lease is ignored", () => {
+  test("a checkpoint does not lengthen a lease beyond its granted TTL, and one for an unknown lease is ignored", () => {
     const { lessor } = setUp();
     lessor.grant(1n, 100);
     assert.equal(lessor.checkpoint(1n, 5000), true);
@@ -262,7 +262,7 @@ describe("restart and checkpoints", () => {
     assert.deepEqual(lessor.dueCheckpoints(clock.nowMs()), []);
   });
 
-  test("an unreadable lease record makes startup fail", () => {
+  test("a lease record whose ID differs from its key makes startup fail", () => {
     const { backend, open } = setUp();
     backend.put(buckets.lease, Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9), Uint8Array.of(8, 8, 16, 60));
     assert.throws(open, LeaseCorruptError);
