@@ -67,7 +67,7 @@ const transitions: Record<State["name"], readonly State["name"][]> = {
 const standbyListIntervals = 15;
 /**
  * The number of upload intervals that a member without the timeline's encryption key waits before it starts a new timeline with
- * its own key.
+ * its own key. A cluster's only voter does not wait.
  */
 const keyChangeIntervals = 45;
 

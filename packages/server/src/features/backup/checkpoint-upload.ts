@@ -17,7 +17,7 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 
 const growthCheckMs = 200;
 /**
- * The minimum number of bytes by which the store is allowed to grow during an upload. A store that is larger than this may double
+ * The number of bytes by which the store may grow during an upload, if the disk and the quota allow it. A larger store may double
  * in size.
  */
 const growthBytesMin = 256 * 1024 * 1024;

@@ -126,7 +126,10 @@ export class SegmentWriter {
     }
   }
 
-  /** Deletes a corrupt last segment if this member can upload its entries again. Some S3-compatible servers keep partial objects after a crash. */
+  /**
+   * Deletes a corrupt last segment if this member can upload its entries again, unless retention is off. Some S3-compatible servers
+   * keep partial objects after a crash.
+   */
   async #removeDamagedTail(): Promise<void> {
     const { member, options } = this.#context;
     const { ports } = member;

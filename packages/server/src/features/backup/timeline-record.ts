@@ -21,7 +21,7 @@ export interface TimelineRecord {
    * earlier wrote the record.
    */
   readonly generationIndex?: number | undefined;
-  /** Whether a member with an encryption key has chosen or written the timeline. If so, members without a key upload nothing. */
+  /** Whether a member with an encryption key has chosen or written the timeline. If so, keyless uploads need `allowsPlaintext`. */
   readonly isEncrypted?: boolean | undefined;
 }
 

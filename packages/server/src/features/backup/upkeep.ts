@@ -1,6 +1,6 @@
 /**
- * The slow tasks of the uploading member: full snapshots and retention. They run in the background, so segment uploads never wait
- * for them.
+ * The slow tasks of the uploading member: full snapshots and retention. They run in the background, so segment uploads wait only
+ * for a snapshot to open its view of the store.
  */
 
 import { encodePairs } from "../../member/index.ts";
@@ -66,7 +66,7 @@ export class Upkeep {
     return this.#upload !== undefined || this.#hasChanged;
   }
 
-  /** Returns whether a checkpoint was added or deleted since the last call. */
+  /** Returns whether a checkpoint may have been added or deleted since the last call. */
   takeChange(): boolean {
     const hasChanged = this.#hasChanged;
     this.#hasChanged = false;

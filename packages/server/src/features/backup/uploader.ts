@@ -92,7 +92,7 @@ export class Uploader {
     this.#chain = new ChainCheck(context, target.progress);
   }
 
-  /** The reason why a default restore would not produce this timeline's newest state; undefined if it would. */
+  /** The reason why a default restore would not produce this timeline's newest state, or else the last upkeep error, if any. */
   get problem(): string | undefined {
     return this.#restoreProblem ?? this.#upkeep.error;
   }
@@ -239,7 +239,7 @@ export class Uploader {
   }
 
   /**
-   * Writes a heartbeat that reports the timeline as complete. A linearizable read comes first, because a partitioned member must
+   * Writes a heartbeat that reports the timeline as complete, if it is. A linearizable read comes first, because a partitioned member must
    * not report the timeline as complete, or as outliving another timeline.
    */
   async #proveComplete(): Promise<void> {

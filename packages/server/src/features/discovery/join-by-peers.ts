@@ -38,7 +38,7 @@ const pauseMs = 500;
 const takenInPauseMs = 50;
 const noMorePeers = 103;
 
-/** Resolves with the initial cluster, including this machine. Rejects if no peer accepts it within half a minute. */
+/** Resolves with the initial cluster, including this machine. Rejects on a permanent error, or after `attemptsMax` rounds. */
 export async function joinByPeers(ports: JoinPorts, peers: readonly string[], self: JoiningMachine): Promise<string> {
   const others = peers.filter((peer) => peer !== self.peerUrl);
   if (others.length === 0) throw new Error(`cannot join the cluster through ${peers.join(", ")}: that is this machine`);

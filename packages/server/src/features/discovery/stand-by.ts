@@ -31,9 +31,9 @@ export interface StandByParts {
   readonly info: StandbyInfo;
   /** Peer URLs to poll in addition to those of the known machines. */
   readonly peerUrls: readonly string[];
-  /** Persists the state after each successful poll. The next poll waits for the returned promise. */
+  /** Persists the state at the start and after each successful poll. The next poll waits for the returned promise. */
   keep(info: StandbyInfo): Promise<void>;
-  /** Called once when the cluster at these peer URLs has a vacancy. Polling then stops. */
+  /** Called once when the cluster at these peer URLs has a vacancy, or already lists this machine. Polling then stops. */
   onPlace(peerUrls: readonly string[]): void;
 }
 

@@ -7,7 +7,7 @@ import { machinesIn, type StandbyInfo } from "./stand-by.ts";
 
 const pathOf = (dataDir: string) => `${dataDir}/standby_info`;
 
-/** Reads the file. Returns undefined if it is missing or unreadable, in which case the machine tries to join. */
+/** Reads the file. Returns undefined if it is missing or invalid, in which case the machine tries to join. */
 export async function readStandbyFile(disk: Disk, dataDir: string): Promise<StandbyInfo | undefined> {
   const text = await readTextFile(disk, pathOf(dataDir));
   return text === undefined ? undefined : decode(text);

@@ -16,7 +16,7 @@ export interface V3Keys {
   /** Returns all keys with a prefix, and the revision they were read at. */
   list(prefix: string): Promise<{ readonly entries: readonly V3Entry[]; readonly revision: number }>;
   put(key: string, value: string): Promise<void>;
-  /** Resolves when a key with the prefix has changed after a revision. */
+  /** Resolves when a key with the prefix has changed after a revision, or when the service cancels the watch. */
   waitForChange(prefix: string, revision: number): Promise<void>;
   /** Ends the connection to the service. */
   close(): void;

@@ -27,7 +27,7 @@ export type CheckName = (typeof checkNames)[number];
 export const catchUpMsMax = 3_000;
 /** The maximum time that a member may take to send its report before it is reported as unreachable. */
 export const reportMsMax = catchUpMsMax + 1_500;
-/** The maximum duration of an examination, which first commits a probe entry and then collects the reports. */
+/** The maximum time to commit an examination's probe entry and collect the reports. A member that fails to report can add a second. */
 export const examinationMsMax = catchUpMsMax + reportMsMax;
 
 /** A problem, and what to do about it. */
@@ -67,7 +67,7 @@ export interface Unchecked {
 
 /**
  * The doctor's diagnosis of a cluster. Its status is `ok` only if every check that is not skipped ran on every member and found
- * nothing.
+ * nothing. The `security` check counts only with `requiresSecurity`.
  */
 export interface Diagnosis {
   readonly status: "ok" | "warning" | "critical" | "unknown";

@@ -109,7 +109,7 @@ export class RejoinCheck implements Service {
   }
 
   /**
-   * Checks this member's join token with the voters, and returns their refusals. All voters are asked, because any of them may be
+   * Checks this member's join token with the voters, and returns their refusals. All connected voters are asked, because any may be
    * the leader at the time of a join.
    */
   async #checkToken(auth: PeerAuth, others: readonly ReadonlyMember[]): Promise<string[]> {

@@ -113,7 +113,7 @@ export class GenerationGuard implements PeerGuard {
 
   /**
    * Returns whether to believe a peer's report that this member was removed, given the peer's `lineage` of generations. If the
-   * report is doubtful, quarantines the member.
+   * report needs an operator's decision, quarantines the member.
    */
   acceptsRemoval(lineage: string | undefined): boolean {
     const history = this.#history();

@@ -12,7 +12,7 @@ import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
 export interface Incarnation {
-  /** The sequence number of the incarnation, which grows by one with each start of the member. */
+  /** The sequence number of the incarnation. It grows by one with each start, but jumps to the time in ms when a lineage begins. */
   readonly count: number;
   readonly token: string;
   /** The tokens of the previous runs, newest first. */

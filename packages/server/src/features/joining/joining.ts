@@ -1,6 +1,6 @@
 /**
  * Starts a Raft member, applying `--join` and a scheduled quorum recovery if either is present. Serves the peer routes for joining
- * from before the member starts until it stops. A member without `--join` never changes the membership, but has the same peer
+ * from before the member starts until it stops. A member without `--join` never joins or rejoins by itself, but has the same peer
  * guards.
  */
 

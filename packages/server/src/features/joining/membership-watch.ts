@@ -1,7 +1,7 @@
 /**
  * Keeps a running member with `--join` attached to its cluster. It updates the member's peer URLs in the member list when they
- * have changed, and asks the peers in `--join` for their status while the member is a learner or has no leader. Otherwise it sends
- * no requests.
+ * have changed, and asks the peers in `--join` for their status while the member is a learner, has no leader, or has not confirmed
+ * that its URLs are recorded. Otherwise it sends no requests.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";

@@ -248,12 +248,12 @@ export function textsOf(value: unknown): string[] {
   return Array.isArray(value) ? value.filter((one) => typeof one === "string") : [];
 }
 
-/** Returns the fields of a parsed JSON object; none if the value is anything else. */
+/** Returns the fields of a parsed JSON object or array; none if the value is anything else. */
 export function objectOf(value: unknown): Record<string, unknown> {
   return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** Parses JSON text and returns the object's fields. Returns an empty object if the input is not a JSON object. */
+/** Parses JSON text and returns the object's fields. Returns an empty object unless the input is a JSON object or array. */
 export function fieldsOf(input: Uint8Array | string): Record<string, unknown> {
   try {
     return objectOf(JSON.parse(typeof input === "string" ? input : new TextDecoder().decode(input)));

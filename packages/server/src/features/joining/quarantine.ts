@@ -84,7 +84,7 @@ export async function endQuarantine(disk: Disk, dataDir: string): Promise<void> 
 
 /**
  * Implements `etcdutl rejoin`, whether the server is waiting or stopped. Returns the `Quarantine` record. Rejects if the directory
- * is not quarantined, or if the quarantine does not allow keeping the data.
+ * is not quarantined, or if `keepsData` is set and the quarantine does not allow that.
  */
 export async function requestRejoin(
   disk: Disk,

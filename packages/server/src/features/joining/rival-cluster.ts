@@ -3,7 +3,7 @@
  *
  * An incoming connection from another cluster proves little, because addresses are reused. The other cluster must also list every
  * voter of the local cluster, by name and URL. And it must have a quorum; otherwise a leftover member could stop the cluster that
- * was restored to replace its own.
+ * was restored to replace its own. `isLoneBootstrap` waives the quorum.
  */
 
 import type { PeerClient } from "../../ports/index.ts";

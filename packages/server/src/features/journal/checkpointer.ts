@@ -2,7 +2,7 @@
  * Writes checkpoints and trims the journal, on the leader only. A checkpoint is the content of the store, as Raft members send it to
  * each other (`member/snapshot/store-content.ts`). The database fences each step by the term, so a former leader publishes nothing.
  *
- * A checkpoint is due when the batches since the last one are as large as that checkpoint, which bounds both the journal's size
+ * A checkpoint is not due until the batches since the last one are as large as that checkpoint, which bounds both the journal's size
  * and the share of the database's writes that checkpoints take.
  */
 

@@ -150,7 +150,7 @@ export interface JournalDatabase {
   stopJournal(clusterId: bigint, reason: string): Promise<void>;
   /** Writes this server's row. Returns the rows of all other live servers, or "taken" if another session owns the ID. */
   heartbeat(heartbeat: Heartbeat): Promise<readonly ServerRecord[] | "taken">;
-  /** Deletes this server's row, and the rows that have expired. */
+  /** Deletes the rows that have expired, and this server's own row if `self` is given. */
   removeServers(self?: Pick<ServerRecord, "id" | "session">): Promise<void>;
   /** Begins a draft checkpoint, and deletes the chunks of abandoned drafts. Returns undefined if the leader's term is over. */
   beginCheckpoint(leader: Omit<CheckpointDraft, "id">): Promise<CheckpointDraft | undefined>;

@@ -95,7 +95,7 @@ export class Tail {
     this.#running = this.#run();
   }
 
-  /** Calls `done` with the head's index from a read that starts after this call. If that read fails, `done` is never called. */
+  /** Calls `done` with the head's index from a read that starts after this call; never, if that read fails or a checkpoint is loading. */
   readHead(done: (index: number) => void): void {
     if (this.#isStopped || this.#isLoading) return;
     this.#waiting.push(done);

@@ -47,7 +47,7 @@ export class ClientStats {
     }
   };
 
-  /** A `LateBytesObserver`: counts the bytes that the Range operations of a writing transaction returned. */
+  /** A `LateBytesObserver`: counts a write's long response, such as the ranges of a transaction, as bytes read. */
   readonly countReadBytes = ({ client }: ClientRequest, responseBytes: number): void => {
     this.#countsOf(client).readBytes += responseBytes;
   };

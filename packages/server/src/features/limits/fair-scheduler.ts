@@ -1,5 +1,5 @@
 /**
- * Shares the thread between the reads of all client connections, on every API, and keeps them from delaying anything else.
+ * Shares the thread between the reads of all client connections, on every API, and limits how long they delay anything else.
  * Raft messages, proposals, lease keep-alives, health checks and small single-key reads never pass through here, so they wait
  * for at most `turnMs` of short reads and one slice of a long read per event loop iteration.
  *

@@ -270,7 +270,7 @@ export class MemoryGuard {
   }
 }
 
-/** Returns the fraction in use of the process's memory limit or of the heap limit, whichever fraction is higher. */
+/** Returns the fraction in use of the process's memory limit, or that of the heap limit times `fullHeapShare`, whichever is higher. */
 function shareOf({ anonymousBytes, heapShare }: MemoryUse, { limitBytes }: ProcessMemory): number {
   return Math.max(anonymousBytes / limitBytes, heapShare * fullHeapShare);
 }

@@ -1,7 +1,7 @@
 /**
  * Bounds the memory of pending writes, for all APIs. Only writes that add data wait: deletes (also in transactions, as Kubernetes
- * sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Large and small writes each have their
- * own budget and queue lane, so a flood of large writes leaves room for the small writes of other clients.
+ * sends them), compactions, leases, v2 refreshes and the member's own requests always pass. Small writes have their
+ * own budget, and each of three sizes its own queue lane, so a flood of large writes leaves room for the small writes of other clients.
  */
 import { services, TxnRequest } from "@etcd-ts/proto";
 import { keyString } from "../../lib/key-string.ts";
@@ -11,7 +11,7 @@ import type { MemoryGuard } from "./memory-guard.ts";
 /** The maximum size of a small write. Every small write is charged this many bytes, which covers the overhead of its RPC. */
 const smallBytes = 2048;
 /**
- * The size in bytes above which a write counts as large. Large writes wait when memory pressure is high, small ones only when it
+ * The size in bytes above which a write counts as large. Large writes wait when memory pressure is high, all others only when it
  * is critical.
  */
 const largeBytes = 64 * 1024;

@@ -33,7 +33,7 @@ export type Clearance =
   | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
   | { readonly refusal: string };
 
-/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable. */
+/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable and this data is not a copy. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, log } = ports;
   const { survivor, request, hasMoved } = recovery;
@@ -74,7 +74,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   return { loss: "none", isFenceDue };
 }
 
-/** Keeps trying to fence a witness that was unreachable, until that succeeds or the member stops. Retries after store errors. */
+/** Keeps trying to fence a witness that was unreachable, until that succeeds, it shows a copy or a rival recovery, or the member stops. */
 export async function fenceLater(
   ports: RecoveryPorts,
   { survivor, lifetime }: { readonly survivor: Survivor; readonly lifetime: { readonly isOver: boolean } },

@@ -4,7 +4,7 @@
  * The primary's entries run through a second `StateMachine` over the same keys, leases, users and v2 tree, but with the primary's
  * membership and alarms and at the primary's indexes. So they have the same results as on the primary, revisions and v2 indexes included.
  *
- * Invariants: a command that does not continue from the recorded position changes nothing, so any command may be proposed twice. The state
+ * Invariants: a run that does not continue from the recorded position changes nothing, and any command may be proposed twice. The state
  * is always one that the primary had, also while a checkpoint is being loaded. Promotion is final.
  */
 
@@ -71,7 +71,7 @@ export class ReplicaMachine implements ExtensionState {
     return this.#record?.isInstallDue === true;
   }
 
-  /** Whether the cluster has never held client data, so that it may become a replica. */
+  /** Whether the cluster has never had a v3 key, and has no v2 keys or users, so that it may become a replica. */
   get isEmpty(): boolean {
     const { store, v2, auth } = this.#state;
     return store.currentRevision === 1 && !v2.hasKeys && auth.store.userNames().length === 0;

@@ -224,7 +224,7 @@ export class Replica implements Service {
   }
 
   /**
-   * Returns the refusal for a request that the replica cannot serve, or undefined. Writes are always refused. Most other requests
+   * Returns the refusal for a request that the replica cannot serve, or undefined. Writes and keep-alives are always refused. Most others
    * are refused until the first checkpoint is installed, because the replica has no users yet.
    */
   #refusalOf({ kind, method }: ClientRequest): Refusal | undefined {

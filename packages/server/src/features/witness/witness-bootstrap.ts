@@ -8,8 +8,8 @@ const retryMs = 2_000;
 const followerDelayMs = 10_000;
 
 /**
- * Keeps trying to set the witness of `--witness-url` until the cluster has a witness. Every attempt uses the same witness ID, so
- * failures leave at most one folder behind.
+ * Keeps trying to set the witness of `--witness-url` until the cluster has had a witness, or the store proves unsafe.
+ * Every attempt uses the same witness ID, so failures leave at most one folder behind.
  */
 export class WitnessBootstrap {
   /** Why `--witness-url` has not taken effect; empty once the cluster has had a witness. */
