@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType, MessageType, newMessage } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
+import { ProposalTracker } from "../raft/proposal-tracker.ts";
 import { BareCluster } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
 import { MemberPeers } from "./member-peers.ts";
@@ -38,3 +39,27 @@ for (const [kind, type] of [
     await putFrom(follower.memberId);
     assert.equal(leader.store.keyCount, 1);
   });
+
+test("a leader does not forward a proposal of its own tasks if it is deposed in the same event loop turn", async (t) => {
+  const starts = t.mock.method(MemberPeers.prototype, "start");
+  const cluster = await BareCluster.start(3);
+  await cluster.until(() => cluster.leader !== undefined);
+  await cluster.pass(5_000);
+
+  const leader = cluster.leader!.member!;
+  const successor = cluster.hosts.find((host) => host !== cluster.leader)!.member!;
+  const peers = starts.mock.calls[cluster.hosts.indexOf(cluster.leader!)]!.this as MemberPeers;
+  const submissions = t.mock.method(ProposalTracker.prototype, "propose");
+
+  const heartbeat = newMessage(MessageType.heartbeat, leader.memberId);
+  peers.onMessages([{ ...heartbeat, from: successor.memberId, term: leader.term + 1 }]);
+  const raw = PutRequest.encode(PutRequest.create({ key: text("stale") }));
+  let outcome: Error | undefined;
+  leader.proposeWhileLeading("put", raw, (error) => {
+    outcome = error;
+  });
+  await cluster.pass(10);
+
+  assert.equal(submissions.mock.callCount(), 0);
+  assert.match(String(outcome), /leader changed/);
+});

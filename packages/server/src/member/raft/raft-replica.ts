@@ -60,7 +60,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     this.#consumer = consumer;
   }
 
-  propose(batch: readonly Uint8Array[], _term?: number, submission?: Submission): ProposeResult {
+  propose(batch: readonly Uint8Array[], term?: number, submission?: Submission): ProposeResult {
+    // Ask the Raft core, because `leader` is updated only at the end of the turn. A deposed leader would forward the batch.
+    if (term !== undefined && this.#node.basicStatus().term !== term) return "dropped";
+
     return this.#driver.propose(batch, submission);
   }
 
