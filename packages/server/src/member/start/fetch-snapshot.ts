@@ -149,6 +149,7 @@ function startReplaceable(network: PeerNetwork, first: PeerReceiver): PeerNetwor
     onSnapshot: (...snapshot) => receiver.onSnapshot(...snapshot),
     onUnreachable: (id) => receiver.onUnreachable(id),
     onGone: (id) => receiver.onGone(id),
+    onUnsupported: (id) => receiver.onUnsupported?.(id),
     onSnapshotSent: (id, ok) => receiver.onSnapshotSent(id, ok),
     onRequest: (request) => receiver.onRequest(request),
     onRemoved: () => receiver.onRemoved(),

@@ -1,7 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
+import type { PeerReceiver } from "../../ports/index.ts";
 import { MemoryDisk } from "../../storage/backend/testing/index.ts";
+import { MemberPeers } from "../cluster/member-peers.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { countOf, text } from "../testing/bare-host.ts";
 import { damagedStorePath, scheduleRebuild } from "./rebuild-store.ts";
@@ -99,4 +101,29 @@ test("a rebuild that loses power at any disk operation is completed by the next 
     assert.equal(await isPending(cluster, host), false);
   }
   assert.ok(interruptions > 10, `only ${interruptions} operations were interrupted`);
+});
+
+test("a member that has rebuilt its store from a peer still learns of peers that do not support an entry", async (t) => {
+  const cluster = await BareCluster.start(3, { snapshotCount: 10 });
+  await putSome(cluster, 25);
+  await cluster.pass(2_000);
+  const host = cluster.hosts.find((one) => one !== cluster.leader)!;
+  await loseStore(cluster, host);
+
+  const receivers: PeerReceiver[] = [];
+  const join = cluster.network.join.bind(cluster.network);
+  cluster.network.join = (self) => {
+    const network = join(self);
+    const start = network.start.bind(network);
+    network.start = (receiver) => {
+      receivers.push(receiver);
+      start(receiver);
+    };
+    return network;
+  };
+  await cluster.run(host);
+
+  const reports = t.mock.method(MemberPeers.prototype, "onUnsupported", () => {});
+  receivers.at(-1)!.onUnsupported?.(1n);
+  assert.equal(reports.mock.callCount(), 1);
 });
