@@ -71,6 +71,15 @@ async function decodeAndRestore({ page, etcdctl, shoot }: Story): Promise<void> 
 
   await page.getByRole("button", { name: "Decoded" }).waitFor();
   assert.equal(await etcdctl("get app/pod --hex"), original);
+
+  // Invalid hexadecimal must not be saved by the keyboard shortcut either.
+  await page.getByRole("button", { name: "Edit" }).click();
+  await page.getByRole("textbox", { name: "Value" }).fill("0z");
+  await page.getByText("Invalid hexadecimal").waitFor();
+  await page.keyboard.press("Control+Enter");
+  await page.getByText("Nothing was saved").waitFor();
+  assert.equal(await etcdctl("get app/pod --hex"), original);
+  await page.getByRole("button", { name: "Cancel" }).click();
 }
 
 async function exportPrefix({ page, etcdctl }: Story): Promise<void> {

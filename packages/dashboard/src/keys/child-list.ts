@@ -168,7 +168,8 @@ export class ChildList {
     const part = this.#parts[at];
     if (part !== undefined && "children" in part && part.children.some((child) => child.name === name)) {
       const children = part.children.flatMap((child) => (child.name === name ? changed(child, change) : child));
-      this.#replace(at, children.length === 0 ? [] : [{ children }]);
+      if (children.length === 0) this.#removeSlice(at);
+      else this.#replace(at, [{ children }]);
     } else if (change === 1) this.#insert({ name, count: 1, isFolder }, at < 0 ? this.#parts.length : at);
   }
 
@@ -192,6 +193,17 @@ export class ChildList {
     this.#parts = this.#parts.toSpliced(into, children.length === 0 ? 0 : 1, {
       children: children.toSpliced(place, 0, child),
     });
+  }
+
+  /** Removes the slice at index `at`. If it lies between two gaps, they become one. */
+  #removeSlice(at: number): void {
+    const before = this.#parts[at - 1];
+    const behind = this.#parts[at + 1];
+
+    if (before !== undefined && "keys" in before && behind !== undefined && "keys" in behind) {
+      const merged = { keys: before.keys + behind.keys, rows: before.rows + behind.rows };
+      this.#parts = this.#parts.toSpliced(at - 1, 3, merged);
+    } else this.#replace(at, []);
   }
 
   #replace(at: number, parts: readonly (Slice | Gap)[]): void {

@@ -34,7 +34,10 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
   const [lifetime, setLifetime] = useState<Lifetime>("keep");
   const value = valueOfText({ text, form });
   const { error, isBusy, submit } = useSubmit(async () => {
-    const outcome = await space.write({ key: entry.key, value: value!, seen: seen.current, lifetime });
+    // Ctrl+Enter and Overwrite get here even while the Save button is disabled.
+    if (value === undefined) throw new Error("Nothing was saved, because the value is not valid hexadecimal.");
+
+    const outcome = await space.write({ key: entry.key, value, seen: seen.current, lifetime });
     if (outcome !== "done") throw new ConflictError(outcome.present);
   }, onDone);
   const conflict = error instanceof ConflictError ? error : undefined;
