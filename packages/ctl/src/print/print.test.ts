@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmResponse, KeyValue, RangeResponse, ResponseHeader } from "@etcd-ts/proto";
 import { bytesOf, textOf } from "../text/index.ts";
-import { alarmView, type Format, formatBytes, formatTable, rangeView, showView } from "./index.ts";
+import { alarmView, type Format, formatBytes, formatTable, leaseName, rangeView, showView } from "./index.ts";
 
 const header = ResponseHeader.create({ clusterId: 10n, memberId: 11n, revision: 3, raftTerm: 2 });
 const kv = KeyValue.create({
@@ -78,4 +78,8 @@ test("formatTable() draws borders, centres titles and right-aligns cells", () =>
       "",
     ].join("\n"),
   );
+});
+
+test("a lease ID is printed as Go's %016x prints it, with the sign of a negative ID before the zeros", () => {
+  assert.deepEqual([leaseName(255n), leaseName(-1n)], ["00000000000000ff", "-000000000000001"]);
 });

@@ -74,7 +74,7 @@ export function headerFields(header: ResponseHeader | undefined, { isHex }: Styl
   return `"ClusterID" : ${id(clusterId)}\n"MemberID" : ${id(memberId)}\n${revisionLine}"RaftTerm" : ${raftTerm}\n`;
 }
 
-/** Formats a lease id as etcdctl prints and accepts it: sixteen hexadecimal digits. */
+/** Formats a lease id as etcdctl prints and accepts it: in hexadecimal, padded with zeros to sixteen characters. */
 export function leaseName(id: bigint): string {
-  return id.toString(16).padStart(16, "0");
+  return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }

@@ -70,9 +70,10 @@ async function prepare(
 
 /** Puts one random key below the prefix, and records the latency or the error in `statistics`. */
 async function writeOne({ shell }: Session, load: Load, statistics: LoadStatistics): Promise<void> {
-  const key = new Uint8Array(load.prefix.length + load.keyBytes);
-  key.set(bytesOf(load.prefix));
-  for (let at = load.prefix.length; at < load.prefix.length + 8; at++) key[at] = Math.floor(shell.random() * 256);
+  const prefix = bytesOf(load.prefix);
+  const key = new Uint8Array(prefix.length + load.keyBytes);
+  key.set(prefix);
+  for (let at = prefix.length; at < prefix.length + 8; at++) key[at] = Math.floor(shell.random() * 256);
 
   const begin = shell.elapsedMs();
   try {

@@ -71,10 +71,10 @@ function policyOf({ flags }: Session): ImportPolicy {
 }
 
 /**
- * Throws if `--prefix` matches none of the source's keys, unless the source is a file without keys. Also throws if pruning was
- * requested and is not possible for that prefix.
+ * Throws if a non-empty `--prefix` matches none of the source's keys (a file without keys is accepted), or if `--prune` is not
+ * possible for that prefix.
  *
- * Returns a key that the import has to read.
+ * Returns the `readableKey` for `openCluster`: the first key to import or, if there is none, the prefix.
  */
 async function checkScope(
   source: Source,
