@@ -1,4 +1,4 @@
-// ESLint runs only four type-aware rules that Biome lacks. Biome does all other linting.
+// ESLint runs only four rules, which need the TypeScript compiler's type information. Biome does all other linting.
 import tseslint from "typescript-eslint";
 
 export default [

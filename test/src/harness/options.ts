@@ -24,7 +24,8 @@ export function numberOption(options: Options, name: string, otherwise: number):
   const value = options[name];
   if (value === undefined) return otherwise;
   const number = Number(value);
-  if (!Number.isInteger(number) || number < 0) throw new Error(`--${name} wants a whole number, not ${value}`);
+  if (value === true || !Number.isInteger(number) || number < 0)
+    throw new Error(`--${name} wants a whole number, not ${value}`);
   return number;
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 
@@ -14,9 +14,9 @@ const readManifest = (path: string) => JSON.parse(readFileSync(new URL(path, roo
 
 test("the installed package depends on every library that its workspaces need, in the same version", () => {
   const { dependencies = {} } = readManifest("package.json");
-  const parts = ["bbolt", "client", "ctl", "embedded", "proto", "raft", "server", "wire"].map((name) =>
-    readManifest(`packages/${name}/package.json`),
-  );
+  // The dashboard's libraries are bundled into its page.
+  const names = readdirSync(new URL("packages/", root)).filter((name) => name !== "dashboard");
+  const parts = names.map((name) => readManifest(`packages/${name}/package.json`));
   const needed = parts.flatMap((part) => Object.entries(part.dependencies ?? {}));
   const outside = needed.filter(([name]) => !name.startsWith("@etcd-ts/"));
   assert.deepEqual(dependencies, Object.fromEntries(outside.sort()));

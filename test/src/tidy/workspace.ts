@@ -12,6 +12,7 @@ import { parseSource, type Source } from "./source.ts";
 export const repositoryRoot = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)))));
 
 const ignoredFolders = new Set(["node_modules", "dist", ".git", "coverage"]);
+const ignoredPaths = new Set(["cluster", "release"]);
 const binaryEndings = /\.(png|jpg|ico|gz|node|woff2|wal|snap|db|bin)$/;
 
 /** Returns the sorted paths of all files that git may track, relative to the root of the repository. */
@@ -21,7 +22,8 @@ export function trackedPaths(): string[] {
     for (const entry of readdirSync(join(repositoryRoot, folder), { withFileTypes: true })) {
       const path = folder === "" ? entry.name : `${folder}/${entry.name}`;
       if (entry.isDirectory()) {
-        if (!ignoredFolders.has(entry.name) && !entry.name.endsWith(".etcd")) walk(path);
+        const isIgnored = ignoredFolders.has(entry.name) || ignoredPaths.has(path) || entry.name.endsWith(".etcd");
+        if (!isIgnored) walk(path);
       } else if (entry.isFile() && !entry.name.endsWith(".tsbuildinfo") && path !== ".git") found.push(path);
     }
   };

@@ -15,7 +15,7 @@ function fixture(trailers: readonly (readonly [string, string])[]) {
       call.fail({ code: grpcCodes.resourceExhausted, message: "slow down", metadata: Metadata.of(trailers) });
     }),
   );
-  const options = { endpoints: ["one:2379"], isSecure: false, retryTimeoutMs: 30_000, dialTimeoutMs: 30_000 };
+  const options = { endpoints: ["one:2379"], isSecure: false, retryTimeoutMs: 30_000, connectTimeoutMs: 30_000 };
   const caller = new Caller({ ...options, keepaliveIntervalMs: 0 } as unknown as CallerOptions, members.ports);
   return { caller, arrivalsMs };
 }

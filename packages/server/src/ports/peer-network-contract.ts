@@ -168,7 +168,13 @@ export const peerNetworkContract: readonly PeerNetworkCase[] = [
       one.network.removePeer(2n);
       assert.equal(one.network.activeSinceMs(2n), undefined);
       one.network.send(numbered(1));
-      assert.equal(two.messages.length, 0);
+      one.network.flush();
+
+      // A snapshot for an unknown peer fails, where a known peer would accept it.
+      one.network.sendSnapshot(snapshotMessage(8), pieces("good"));
+      await until(() => one.sent.length === 1);
+      assert.deepEqual(one.sent, [{ to: 2n, ok: false }]);
+      assert.equal(two.messages.length + two.snapshots.length, 0);
     },
   },
 ];

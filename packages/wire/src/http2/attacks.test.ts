@@ -95,11 +95,12 @@ describe("frame floods", () => {
     const link = RawLink.greeted({ resetBurst: 100, resetsPerSecond: 1 });
     const count = until(link, 1000, (n) => {
       link.peer.headers(2 * n - 1, to("/t.T/Wait"));
+      link.peer.message(2 * n - 1, new Uint8Array(1));
       link.peer.number(FrameType.rstStream, 2 * n - 1, 8);
     });
     assert.ok(count <= 150, `${count} streams were reset`);
     assertCalmed(link, "too many streams were reset");
-    assert.ok(link.waiting.every((call) => call.cancelled));
+    assert.ok(link.waiting.length > 0 && link.waiting.every((call) => call.cancelled));
   });
 
   it("a MadeYouReset attack (CVE-2025-8671) closes the connection with ENHANCE_YOUR_CALM", () => {

@@ -1,4 +1,4 @@
-// This is a unit test although it imports an adapter, because that adapter only reads this process's own statistics.
+// A unit test: the adapter that this file imports only reads this process's own statistics.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Role } from "@etcd-ts/raft";

@@ -1,4 +1,4 @@
-// This is a unit test although it imports the metrics adapter, because that adapter does no I/O.
+// A unit test: the metrics adapter that this file imports does no I/O.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PromMetrics } from "../../adapters/index.ts";

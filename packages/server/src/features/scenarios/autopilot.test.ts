@@ -200,7 +200,7 @@ test("the member with the highest priority gives up leadership while its disk is
 
 test("a member whose autopilot reports are always late does not prevent a leadership transfer to another member", async () => {
   const world = await World.start({}, {}, {});
-  const slow = world.host(2).member!.autopilot!;
+  const slow = world.host(2).member!.report;
   const servePeer = slow.servePeer.bind(slow);
   slow.servePeer = (request) =>
     servePeer(request)?.then((response) => waitMs(world.cluster.clock, 2_500).then(() => response));

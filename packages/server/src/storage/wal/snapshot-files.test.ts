@@ -160,14 +160,15 @@ test("saveStream() rejects and leaves no file behind if its data stream throws",
   assert.deepEqual(await disk.readdir(dir), []);
 });
 
-test("a power cut at any of the first nine operations of saveStream() leaves the old snapshot or the new one", async () => {
-  for (let operation = 1; operation <= 9; operation++) {
+test("a power cut at any operation of saveStream() leaves the old snapshot or the new one", async () => {
+  for (let operation = 1, isSaved = false; !isSaved; operation++) {
     const { disk, files, ...rest } = await setUp();
     await files.save(snapshotOf(5));
     disk.cutPowerAt(disk.operationCount + operation);
-    await Promise.race([files.saveStream(snapshotOf(9).metadata, piecesOf(...tree)), disk.whenOff]);
+    const saving = files.saveStream(snapshotOf(9).metadata, piecesOf(...tree));
+    isSaved = await Promise.race([saving.then(() => true), disk.whenOff.then(() => false)]);
     const after = new SnapshotFiles({ ...rest, disk: disk.cutPower() }, { dir });
     const found = await after.loadNewest(known(snapshotOf(5), snapshotOf(9)));
-    assert.ok(found?.metadata.index === 5 || found?.metadata.index === 9);
+    assert.ok(found?.metadata.index === 9 || (!isSaved && found?.metadata.index === 5));
   }
 });

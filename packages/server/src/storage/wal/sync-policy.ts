@@ -42,11 +42,6 @@ export class SyncPolicy {
     this.#mode = mode;
   }
 
-  /** The moving average of the latency of direct fsyncs. */
-  get averageMs(): number {
-    return this.#averageMs;
-  }
-
   /**
    * Returns whether to run the fsync on the main thread after writing `bytes` bytes. `run` is the number of groups that the writer
    * has completed since it began draining its queue.

@@ -42,7 +42,7 @@ test("create() refuses a directory that has a log", async () => {
 
 test("create() discards the leftovers of an interrupted create()", async () => {
   const fakes = walFakes();
-  fakes.disk.place(`${walDir}.tmp/0000000000000000-0000000000000000.wal`, Uint8Array.of(1, 2, 3));
+  fakes.disk.place(`${walDir}/0000000000000000-0000000000000000.wal.tmp`, Uint8Array.of(1, 2, 3));
   await (await createWal(fakes)).close();
   assert.deepEqual(indexesOf((await openWal(fakes)).entries), []);
 });
