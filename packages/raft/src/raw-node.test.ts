@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
+  appendThread,
   MemoryStorage,
   type Message,
   MessageType,
@@ -133,4 +134,17 @@ test("a single voter serves a read immediately", () => {
   workAll(node, storage);
   node.readIndex(bytes("r"));
   assert.deepEqual(node.ready().readStates, [{ index: 2, context: bytes("r") }]);
+});
+
+test("with asynchronous storage writes, a candidate that has the votes of all peers leads only once its term is durable", () => {
+  const node = new RawNode(configOf(storageOf(1n, 2n, 3n), { asyncStorageWrites: true }));
+  node.campaign();
+  const { term } = node.basicStatus();
+  const append = node.ready().messages.find(({ to }) => to === appendThread)!;
+
+  for (const from of [2n, 3n]) node.step(messageFrom(from, MessageType.voteResp, { term }));
+  assert.equal(node.basicStatus().role, Role.candidate);
+
+  for (const response of append.responses) node.step(response);
+  assert.equal(node.basicStatus().role, Role.leader);
 });

@@ -49,7 +49,17 @@ function takeVote(raft: Raft, message: Message): void {
   } else if (result === VoteResult.won && raft.role === Role.preCandidate) {
     startCampaign(raft, "election");
   } else if (result === VoteResult.won) {
+    if (!isTermDurable(raft)) return;
     becomeLeader(raft);
     broadcastAppend(raft);
   } else seekCastingVote(raft);
+}
+
+/**
+ * Returns whether a candidate that has won would remember its term after a power failure. If not, it could win that term again, and
+ * append other entries under the same term and index. With asynchronous writes, vote requests leave before the fsync, and only the
+ * candidate's own vote proves that it has finished.
+ */
+function isTermDurable({ config, tracker, id }: Raft): boolean {
+  return !config.asyncStorageWrites || tracker.hasGranted(id);
 }

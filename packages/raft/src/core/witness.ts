@@ -123,8 +123,7 @@ function tickLeader(raft: Raft, witness: WitnessState): void {
   const { log, tracker, config } = raft;
   observeFollowers(raft, witness);
   if (witness.role === "holding" && witness.healthyTicks >= config.electionTick) witness.role = "recovering";
-  // Send no witness request until an entry of this term is durable here. The other nodes' votes can elect a node whose own term and
-  // log are not durable yet.
+  // Send no witness request until an entry of this term is durable here, so that the holder cannot lose its log.
   if (witness.waitTicks > 0 || !log.matchesTerm(tracker.progress(raft.id)?.match ?? 0, raft.term)) return;
   if (witness.stalledTicks > 0 || needsHoldForDeparture(raft, witness)) {
     if (witness.awaited?.type === "hold" || !isHalfHealthy(raft, witness)) return;
