@@ -196,7 +196,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "votes are forgotten",
     hosts: 3,
-    seed: 31,
+    seed: 1,
     complaint: /LogMismatchError: .* but the committed entry/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
