@@ -9,13 +9,18 @@ import type { Terminal } from "./terminal.ts";
 export interface Consultation {
   readonly terminal: Terminal;
   readonly diagnosis: Diagnosis;
+  /** Whether the operator stops after the first quorum recovery, instead of starting one for every advised dry run. */
+  readonly recoversOnce?: boolean;
 }
 
 /** The kinds of action advised by `doctor` that change nothing in the cluster. */
 const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
 
 /** Runs the commands that a diagnosis advises, skipping read-only ones. Ignores any condition that the advice puts on a command. */
-export async function followAdvice(world: OperationsWorld, { terminal, diagnosis }: Consultation): Promise<void> {
+export async function followAdvice(
+  world: OperationsWorld,
+  { terminal, diagnosis, recoversOnce }: Consultation,
+): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
     // `doctor` advises a dry run and then a recovery. This operator already runs the dry run as a real recovery, so it skips the
     // `recoverQuorum` action.
@@ -30,6 +35,7 @@ export async function followAdvice(world: OperationsWorld, { terminal, diagnosis
       world.note(`cannot log in to run ${command}`);
     } else if (words[0] === "recover-quorum") {
       await recoverOn(world, machine);
+      if (recoversOnce) return;
     } else if (words[0] === "rejoin") {
       await rejoin(world, machine);
     } else {

@@ -12,7 +12,10 @@ import { followAdvice, recoverOn } from "./operator.ts";
 import { witnessUrl } from "./shared-storage.ts";
 import { Terminal } from "./terminal.ts";
 
-const roundsMax = 10;
+/** Number of rounds in which the operator starts a recovery on every member for which `doctor` advises a dry run. */
+const hastyRounds = 10;
+/** Maximum number of rounds. Simultaneous recoveries cancel each other, so the later rounds recover only one member, as the manual says. */
+const roundsMax = 15;
 /** Maximum time that the operator waits for automatic repairs before running `doctor` again. */
 const roundMs = 10_000;
 
@@ -30,7 +33,8 @@ export async function repair(world: OperationsWorld): Promise<void> {
     if (diagnosis.status === "ok" && isWhole) return world.features.hasBackup ? checkBackup(world) : undefined;
 
     findings = textOf(diagnosis);
-    await followAdvice(world, { terminal, diagnosis });
+    if (round === hastyRounds) world.excuses.count("manual choice of one survivor");
+    await followAdvice(world, { terminal, diagnosis, recoversOnce: round >= hastyRounds });
     await followManual(world, findings);
   }
   world.complain(`the advice of doctor does not repair the cluster: ${findings}`);
