@@ -38,7 +38,7 @@ test("one garbage collection runs each time memory use has grown by 8 MiB, but n
   const collectionsAfter = watchedProcess();
 
   assert.equal(await collectionsAfter({ mebibytes: 67, load: 0 }), 0);
-  assert.equal(await collectionsAfter({ mebibytes: 200, load: 0.5 }), 0);
+  assert.equal(await collectionsAfter({ mebibytes: 200, load: 0.3 }), 0);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);

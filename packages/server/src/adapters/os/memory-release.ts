@@ -18,9 +18,10 @@ const growthBytesMin = 8 * mebibyte;
 const idleShareMax = 0.05;
 /**
  * CPU usage, as a share of one core, at which the process counts as busy. A busy process does not release memory, because it would
- * reuse the memory immediately, and V8 already collects often enough.
+ * reuse the memory immediately, and V8 already collects often enough. Three saturated members that share two cores each get less
+ * than half of one.
  */
-const busyShareMin = 0.5;
+export const busyShareMin = 0.25;
 /**
  * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB, so
  * collecting takes at most 1 % of the time.
@@ -81,7 +82,8 @@ function ownActiveMs(): number {
   return performance.eventLoopUtilization().active;
 }
 
-function ownCpuMs(): number {
+/** Returns the CPU time that all threads of this process have used. */
+export function ownCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }

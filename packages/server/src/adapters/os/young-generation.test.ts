@@ -42,3 +42,12 @@ test("V8's young generation stays small after allowYoungGrowth(false), and grows
   const [heldBytes, grownBytes] = JSON.parse(stdout) as [number, number];
   assert.ok(grownBytes >= 2 * heldBytes, `${heldBytes} bytes while held, ${grownBytes} afterwards`);
 });
+
+test("the young generation of a busy process may grow even if collections are a second apart", () => {
+  const allowed: boolean[] = [];
+  const onCollection = youngGenerationSizer({ allowYoungGrowth: (isAllowed) => void allowed.push(isAllowed) });
+
+  for (const [second, cpuMs] of [0, 150, 550, 700].entries()) onCollection(1_000 * second, cpuMs);
+
+  assert.deepEqual(allowed, [false, false, true, false]);
+});
