@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PutRequest, wrapInternalRequest } from "@etcd-ts/proto";
+import { PutRequest, Request, wrapInternalRequest } from "@etcd-ts/proto";
 import { EntryType, MessageType, newMessage } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
 import { ProposalTracker } from "../raft/proposal-tracker.ts";
@@ -58,8 +58,13 @@ test("a leader does not forward a proposal of its own tasks if it is deposed in 
   leader.proposeWhileLeading("put", raw, (error) => {
     outcome = error;
   });
+  let syncOutcome: Error | undefined;
+  leader.requests.proposeV2(Request.create({ method: "SYNC" }), (error) => {
+    syncOutcome = error;
+  });
   await cluster.pass(10);
 
+  assert.match(String(syncOutcome), /leader changed/, "a SYNC that stayed queued would block the proposals behind it");
   assert.equal(submissions.mock.callCount(), 0);
   assert.match(String(outcome), /leader changed/);
 });

@@ -122,9 +122,8 @@ export class RequestPath {
 
   /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */
   proposeWhileLeading(field: RequestField, raw: Uint8Array, done: (error: Error | undefined) => void = () => {}): void {
-    const leader = this.#leader;
-    const { term } = leader;
-    const isWanted = () => leader.isSelf && leader.term === term;
+    const { term } = this.#leader;
+    const isWanted = () => this.#leadsIn(term);
 
     const id = this.ids.next();
     const { isEnabled, revision } = this.#local.state.auth.store;
@@ -169,10 +168,17 @@ export class RequestPath {
 
     // Bind a leader's `SYNC` to its term, because expiring v2 keys is a leader-only task.
     const term = numbered.method === v2Methods.sync && this.#leader.isSelf ? this.#leader.term : undefined;
+    const isWanted = term === undefined ? undefined : () => this.#leadsIn(term);
 
     // Pass no size limit, because the listener has already limited the body size, as in etcd. The smaller limit for v3 entries does
     // not apply.
-    this.proposer.add({ id, data, request: decoded, term, isAwaited }, done as ProposalDone, Number.POSITIVE_INFINITY);
+    const proposal = { id, data, request: decoded, term, isWanted, isAwaited };
+    this.proposer.add(proposal, done as ProposalDone, Number.POSITIVE_INFINITY);
+  }
+
+  /** Returns whether this member is still the leader of `term`. The log refuses a proposal that is bound to a past term. */
+  #leadsIn(term: number): boolean {
+    return this.#leader.isSelf && this.#leader.term === term;
   }
 
   /** Returns an error that names a member which cannot apply extension requests of this kind; undefined if all can. */
