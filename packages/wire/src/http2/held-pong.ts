@@ -1,30 +1,37 @@
 /**
  * Delays the ack of a PING that arrives after we sent data. To estimate the bandwidth-delay product (BDP), grpc-go sends such a
  * PING, with a WINDOW_UPDATE, whenever it receives data and has no PING outstanding. An immediate ack would add a read and a write
- * at both ends to every small call. While a stream is open the ack is sent with the next output, because the client sizes the
- * windows of long-lived streams from that estimate.
+ * at both ends to every small call and to every watch event. While a stream is open and much data flows, the ack is sent with the next
+ * output, because the client sizes the windows of long-lived streams from that estimate.
  */
 
-/** Delays of a PING ack while no stream is open: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`. */
-const betweenCalls = { ripeMs: 100, delayMs: 200 };
-const besideStreams = { ripeMs: 0, delayMs: 20 };
+/** The usual delays of a PING ack: it may be sent with other output after `ripeMs`, and is sent alone after `delayMs`. */
+const usualDelays = { ripeMs: 100, delayMs: 200 };
+/** The delays while a stream is open and the connection is not slow. */
+const shortDelays = { ripeMs: 0, delayMs: 20 };
+/** Rate of output between two PINGs below which a connection is slow. HTTP/2's initial window allows it up to a round trip of 250 ms. */
+const slowBytesPerMs = 256;
 /** Number of bytes sent since the PING after which its ack goes out with the next output, even if `ripeMs` has not passed. */
 const muchBytes = 16_384;
 
 /** Holds at most one pending PING ack, and counts the bytes sent since the PING. */
 export class HeldPong {
   #payload: Uint8Array | undefined;
+  #isFirstPing = true;
   #sinceMs = 0;
   #sentBytes = 0;
-  #ages = betweenCalls;
+  #delays = usualDelays;
 
   /**
    * Delays the ack of a PING received at `nowMs` with `streamCount` streams open. Call `take` first, to send any ack that is still
    * delayed.
    */
   hold(payload: Uint8Array, { nowMs, streamCount }: { readonly nowMs: number; readonly streamCount: number }): void {
+    const isSlow = !this.#isFirstPing && this.#sentBytes < slowBytesPerMs * (nowMs - this.#sinceMs);
+    this.#delays = streamCount > 0 && !isSlow ? shortDelays : usualDelays;
+
+    this.#isFirstPing = false;
     this.#payload = payload;
-    this.#ages = streamCount > 0 ? besideStreams : betweenCalls;
     this.#sinceMs = nowMs;
     this.#sentBytes = 0;
   }
@@ -34,14 +41,14 @@ export class HeldPong {
    * Otherwise returns undefined.
    */
   takeFor(sizeBytes: number, nowMs: number): Uint8Array | undefined {
-    if (this.#payload === undefined) return undefined;
     this.#sentBytes += sizeBytes;
-    return this.#sentBytes >= muchBytes || nowMs - this.#sinceMs >= this.#ages.ripeMs ? this.take() : undefined;
+    if (this.#payload === undefined) return undefined;
+    return this.#sentBytes >= muchBytes || nowMs - this.#sinceMs >= this.#delays.ripeMs ? this.take() : undefined;
   }
 
   /** Returns the time until the delayed PING ack must be sent without other output; 0 if it is due or no ack is pending. */
   leftMs(nowMs: number): number {
-    return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#ages.delayMs - nowMs);
+    return this.#payload === undefined ? 0 : Math.max(0, this.#sinceMs + this.#delays.delayMs - nowMs);
   }
 
   /** Removes and returns the payload of the delayed PING ack, if there is one, even if the ack is not due yet. */

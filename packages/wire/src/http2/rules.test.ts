@@ -368,6 +368,22 @@ describe("ping acknowledgements", () => {
     assert.equal(pongs(link).length, 1);
   });
 
+  it("while a stream is open on a connection with little output, a ping is acknowledged after 200 ms", () => {
+    const link = RawLink.greeted();
+    call(link, 1);
+    link.peer.headers(3);
+    link.peer.frame(ping, 0, 0, zeros(8).fill(1));
+    call(link, 5);
+    link.advance(20);
+
+    link.peer.frame(ping, 0, 0, zeros(8).fill(2));
+    call(link, 7);
+    link.advance(199);
+    assert.equal(pongs(link).length, 1);
+    link.advance(1);
+    assert.equal(pongs(link).length, 2);
+  });
+
   it("a delayed ping acknowledgement is sent as soon as the server has written about 16 KiB", () => {
     const link = RawLink.greeted();
     call(link, 1);

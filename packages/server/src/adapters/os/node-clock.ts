@@ -12,6 +12,8 @@ import { clearTimeout, setImmediate, setTimeout } from "./real-timers.ts";
 
 /** Maximum delay of `setTimeout`. Node fires a longer timeout immediately, so longer delays are split into several timers. */
 const delayMsMax = 2 ** 31 - 1;
+/** Minimum delay of a timer that waits one more millisecond, so that it does not fire early and wake the process twice. */
+const paddedDelayMsMin = 20;
 
 /** The production implementation of the `Clock` port, backed by Node's timers. */
 export class NodeClock implements Clock {
@@ -92,7 +94,7 @@ class NodeTimer implements Timer {
   constructor(delayMs: number, run: () => void) {
     this.#dueMs = performance.now() + delayMs;
     this.#run = run;
-    this.#arm(delayMs);
+    this.#arm(delayMs >= paddedDelayMsMin ? delayMs + 1 : delayMs);
   }
 
   cancel(): void {
