@@ -9,6 +9,7 @@ import {
   defaultHost,
   handleDaemonSignals,
   installedPage,
+  lowerV8ThreadPriority,
   NodeClock,
   NodeDisk,
   NodeRandom,
@@ -165,6 +166,7 @@ async function run(parsed: { config: ServerConfig; warnings: readonly string[] }
   tell("READY=1");
   watchDescriptors({ clock, log });
   fitMemoryToLoad(clock, ports.memory);
+  lowerV8ThreadPriority();
   // `bin/launch.cjs` tunes V8 for a long-running process on this event.
   clock.setTimer(settledMs, () => (process as EventEmitter).emit("settled"));
 }

@@ -42,6 +42,7 @@ export { parseYaml } from "./os/parse-yaml.ts";
 export { rewriteBoltFile } from "./os/rewrite-bolt-file.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";
 export { readStatefulSetSize, runProgram } from "./os/statefulset.ts";
+export { lowerV8ThreadPriority } from "./os/v8-thread-priority.ts";
 export { sizeYoungGenerationByLoad } from "./os/young-generation.ts";
 export { PostgresJournal } from "./postgres/postgres-journal.ts";
 export { IoThreads, type IoThreadsOptions, type ThreadMemory } from "./threads/io-threads.ts";
