@@ -41,7 +41,7 @@ export const sections: Readonly<Record<string, (options: SectionOptions) => Prom
 };
 
 async function day({ binaries, rounds, scale }: SectionOptions): Promise<Section> {
-  const seconds = Math.ceil(60 * scale);
+  const seconds = Math.ceil(120 * scale);
   const runs = await runDays(binaries, { load: ordinaryLoad, rounds, seconds, measuresIdle: true });
   const summary = summaryOf(runs, ordinaryLoad.writeName);
 
@@ -67,7 +67,7 @@ async function kubernetes({ binaries, rounds, scale }: SectionOptions): Promise<
 }
 
 async function failover({ binaries, scale }: SectionOptions): Promise<Section> {
-  const counts = { kills: Math.ceil(10 * scale), freezes: Math.ceil(10 * scale), restarts: Math.ceil(3 * scale) };
+  const counts = { kills: Math.ceil(20 * scale), freezes: Math.ceil(20 * scale), restarts: Math.ceil(5 * scale) };
   const ours = await measureFailover(binaries.ours, counts);
   const etcd = await measureFailover(binaries.etcd, counts);
 
