@@ -7,17 +7,19 @@
  * or its sender gets no response and it takes effect at any later time or never.
  *
  * Checked: one leader per term; no two nodes commit different entries at an index; no leader can confirm a stale read; a recovery that
- * promises to lose nothing has every entry that is ever committed (ADR 0033).
+ * promises to lose nothing has every entry that is ever committed;
+ * the witness grants nothing after a recovery on an image (ADR 0033).
  * Left to the simulations: writes that are not durable yet, snapshots, and replacing one witness by another.
  *
  * Bounds: NODES (at most 4), VOTERS (the initial ones, as a bit set), TERMS, ENTRIES, CHANGES (entries that change the voters or the
  * witness, per log) and LATE (1 if a request without a response may be in flight; one at a time). ERROR seeds a protocol error.
  * DISASTER is 0, or happens once at any moment: RECOVERY is forced on a node, or the holder of a pair returns after DATA_LOSS
- * or a REVERT of its disk.
+ * or a REVERT of its disk, or a recovery is forced on an IMAGE of a node, which itself stays in the cluster.
  */
 #define RECOVERY 1
 #define DATA_LOSS 2
 #define REVERT 3
+#define IMAGE 4
 
 #define IGNORES_HOLDER 1
 #define RELEASES_EARLY 2
@@ -171,6 +173,7 @@ inline stepWitness(it) {
   fi;
   if
   :: isPermitted ->
+    assert(!(DISASTER == IMAGE && isStruck));
     record.type = (it.type == RELEASE -> RELEASE : HOLD); record.from = it.from; record.epoch = it.epoch; record.term = it.term;
     if
     :: ERROR != IGNORES_SEQUENCE && late.epoch <= record.epoch && late.term <= record.term -> clear(late)
@@ -180,14 +183,17 @@ inline stepWitness(it) {
   fi
 }
 
-/* `mayLackCommits` and `fenceWitness` in witness-record.ts, as the server's recovery/plan-recovery.ts uses them. */
+/* `fenceWitness` in witness-record.ts. */
+inline fence() { record.epoch = (ERROR == SKIPS_FENCE -> record.epoch : BEYOND) }
+
+/* `mayLackCommits` in witness-record.ts, as the server's recovery/plan-recovery.ts uses them. */
 inline recover() {
   isStruck = 1;
   follow(me, BEYOND);
   at = (node[me].epoch != 0 -> node[me].epoch : node[me].commit + 1);
   isPermitted = ERROR == RECOVERY_IGNORES_HOLDER || record.epoch < at || (record.epoch == at && (record.type != HOLD || record.from == me));
   lossless = (isPermitted && node[me].next == UNCHANGED && count(node[me].voters) <= (node[me].epoch != 0 -> 2 : 1) -> node[me].voters & bit_(me) : 0);
-  record.epoch = (ERROR == SKIPS_FENCE -> record.epoch : BEYOND)
+  fence()
 }
 
 /* Until a new leader has counted its vote, the node only votes: it knows no witness, and refuses a leader that expects its old log. */
@@ -286,6 +292,7 @@ active [NODES] proctype member() {
   :: d_step { me == 0 && late.type != 0 -> stepWitness(late); clear(late) }
 
   :: d_step { DISASTER == RECOVERY && !isStruck -> recover() }
+  :: d_step { DISASTER == IMAGE && !isStruck -> isStruck = 1; fence() }
   :: d_step { DISASTER == DATA_LOSS && !isStruck && holds(me) -> loseData() }
   :: d_step { mayRevert -> revert(node[me].length - 1, node[me].term) }
   :: d_step { mayRevert -> revert(0, node[me].term - 1) }

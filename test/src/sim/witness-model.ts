@@ -16,7 +16,7 @@ interface Search {
   readonly entries: number;
   readonly changes: number;
   readonly late: boolean;
-  readonly disaster?: "RECOVERY" | "DATA_LOSS" | "REVERT";
+  readonly disaster?: "RECOVERY" | "DATA_LOSS" | "REVERT" | "IMAGE";
   /** The name of a deliberate protocol bug to enable in the model. The search must then find a violation. */
   readonly error?: string;
   /** Whether the search is among the few that `--quick` runs. */
@@ -44,6 +44,8 @@ const searches: readonly Search[] = [
   { ...pair, disaster: "RECOVERY", error: "RECOVERY_IGNORES_HOLDER" },
   { ...growing, disaster: "RECOVERY" },
   { ...shrinking, disaster: "RECOVERY" },
+  { ...pair, disaster: "IMAGE" },
+  { ...pair, disaster: "IMAGE", error: "SKIPS_FENCE" },
   { ...pair, disaster: "DATA_LOSS", isQuick: true },
   { ...pair, disaster: "DATA_LOSS", error: "COUNTS_EMPTY_HOLDER" },
   { ...pair, disaster: "REVERT" },

@@ -34,6 +34,23 @@ for (const setup of [{ joins: true }, { joins: false }, { joins: false, usesFlag
   });
 }
 
+test("a majority that has kept its data waits again if the abandoned survivor returns, so that they do not both lead", async () => {
+  const { site, leader, follower, second } = await splitCluster();
+  const keepData = async () => {
+    for (const machine of [leader, second]) await site.until(() => machine.process?.waiting?.code === "generation");
+    follower.stop();
+    for (const { volume } of [leader, second]) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+  };
+  site.isolate();
+  await keepData();
+  await site.put(leader, "later");
+
+  follower.start();
+  await keepData();
+  await site.put(leader, "last");
+  assert.ok(site.has(leader, "new") && site.has(leader, "later"));
+});
+
 test("after a recovery, members with a newer write wait for etcdutl rejoin, even if they do not know that it was committed", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   follower.stop();

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Machine } from "../operations/machine.ts";
+import { Terminal } from "../operations/terminal.ts";
 import { Volume } from "../operations/volume.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
 
@@ -107,12 +108,74 @@ test("a recovery without the witness holder reports a likely loss, and the holde
 
 test("--force-new-cluster on a copy of the witness holder's disk does not stop the original from accepting writes", async () => {
   const { site, leader } = await degradedPair();
-  const drill = new Machine(site.world, { name: "drill", host: "drill", flags: () => ["--force-new-cluster"] });
-  drill.volume = leader.volume.copy();
-  await site.startAlone(drill);
+  await site.startAlone(forcedCopy(site, leader.volume.copy()));
 
   await site.pass(20_000);
   await site.put(leader, "later");
+});
+
+/** Returns a machine at a new address that forces a new cluster on `volume`. */
+function forcedCopy({ world }: RecoverySite, volume: Volume): Machine {
+  const copy = new Machine(world, { name: "copy", host: "copy", flags: () => ["--force-new-cluster"] });
+  copy.volume = volume;
+  return copy;
+}
+
+/** Returns an image of a machine's disk that is older than the machine's last check of the witness. */
+async function outdatedImage(site: RecoverySite, machine: Machine): Promise<Volume> {
+  const image = machine.volume.copy();
+  await site.pass(25_000);
+  return image;
+}
+
+test("a recovery drill on an image of a stopped member does not stop the holder of the witness", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const image = await outdatedImage(site, follower);
+  follower.stop();
+  await site.put(leader, "new");
+
+  await site.startAlone(forcedCopy(site, image));
+  await site.pass(20_000);
+  await site.put(leader, "later");
+});
+
+for (const place of ["its own address", "another address"]) {
+  test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async () => {
+    const { site, leader, follower } = await RecoverySite.start(pair);
+    follower.stop();
+    await site.put(leader, "new");
+    const image = await outdatedImage(site, leader);
+    leader.stop();
+
+    const realDisk = leader.volume;
+    const survivor = place === "its own address" ? leader : forcedCopy(site, image);
+    survivor.volume = image;
+    if (survivor === leader) await site.recover(leader);
+    await site.startAlone(survivor);
+    survivor.stop();
+
+    leader.replaceVolume(realDisk);
+    await site.pass(20_000);
+    assert.equal(leader.member!.leaderId, 0n);
+    assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on another copy of this member/);
+  });
+}
+
+test("a recovery on an image of a member fences a witness that returns later", async () => {
+  const { site, leader } = await degradedPair();
+  const image = await outdatedImage(site, leader);
+  leader.stop();
+
+  const survivor = forcedCopy(site, image);
+  site.world.storage.cutOff.add(survivor.host);
+  await site.startAlone(survivor);
+  site.world.storage.heal();
+  await site.pass(35_000);
+
+  site.isolate(leader);
+  leader.start();
+  await site.pass(20_000);
+  assert.equal(leader.member!.leaderId, 0n);
 });
 
 for (const state of ["empty", "reverted"]) {
@@ -136,6 +199,20 @@ for (const state of ["empty", "reverted"]) {
     assert.ok(site.has(follower, "last"));
   });
 }
+
+test("doctor names a holder of the witness that has returned with --join and an empty disk", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+  follower.stop();
+  await site.put(leader, "new");
+  leader.replaceVolume();
+  follower.start();
+  await site.pass(10_000);
+
+  const { findings } = await new Terminal(site.world).doctor();
+  const messages = findings.map(({ message }) => message).join("\n");
+  assert.match(messages, new RegExp(`${leader.name} waits for an operator: its data directory is empty`));
+  assert.match(messages, new RegExp(`${leader.name} holds the witness's vote`));
+});
 
 test("two members that restart together elect a leader even if the witness does not respond", async () => {
   const { site, follower } = await degradedPair();

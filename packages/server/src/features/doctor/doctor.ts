@@ -10,7 +10,7 @@ import { alarmName } from "../../state/alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import { requestStatus } from "../joining/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
-import { waitingProblem } from "./waiting-problem.ts";
+import { strandedProblem, waitingProblem } from "./waiting-problem.ts";
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
@@ -114,7 +114,9 @@ export class Doctor {
     if (url === undefined || this.#peerClient === undefined) return undefined;
 
     const request = requestStatus(this.#peerClient, { url, requester: {} });
-    return waitingProblem((await within(this.#member.ports.clock, waitingMsMax, request))?.status?.waiting);
+    const status = (await within(this.#member.ports.clock, waitingMsMax, request))?.status;
+    const isStranded = status?.state === "empty" && this.#member.leaderId === 0n;
+    return waitingProblem(status?.waiting) ?? (isStranded ? strandedProblem : undefined);
   }
 
   #runChecks(): Promise<Facts[]> {

@@ -2,6 +2,16 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 
+/** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
+export const strandedProblem: doctorpb.Problem = {
+  message:
+    "its data directory is empty, and it cannot join while the cluster has no leader: mount its volume again, " +
+    "or bring back a quorum of the other members (docs/disaster-recovery.md)",
+  command: "",
+  loses: "",
+  isCritical: false,
+};
+
 /**
  * Converts a `WaitingReport` to a doctor's `Problem`; undefined if the value is not a valid report. The problem is critical if the
  * command that ends the wait loses data.

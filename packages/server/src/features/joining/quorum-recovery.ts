@@ -54,7 +54,7 @@ export class QuorumRecovery {
   #obeysFlag: boolean;
   #terms: RecoveryTerms | undefined;
   /** The state of the surviving member, kept for a later retry if its witness could not be fenced. */
-  #unfenced: Survivor | undefined;
+  #unfenced: ForcedRecovery | undefined;
 
   constructor(parts: RecoveryParts) {
     this.#parts = parts;
@@ -103,7 +103,7 @@ export class QuorumRecovery {
       if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
       else await this.cancel("it was requested during this start: stop the member first");
     }
-    if (this.#unfenced !== undefined) void fenceLater(ports, { survivor: this.#unfenced, lifetime: member.lifetime });
+    if (this.#unfenced !== undefined) void fenceLater(ports, { recovery: this.#unfenced, lifetime: member.lifetime });
 
     const path = flagMarkPath(options);
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
@@ -212,7 +212,7 @@ export class QuorumRecovery {
     const { loss, isFenceDue } = clearance;
     const keepsWholeLog = recovery.request !== undefined || loss === "none";
     this.#terms = { id, loss, keepsWholeLog };
-    this.#unfenced = isFenceDue ? recovery.survivor : undefined;
+    this.#unfenced = isFenceDue ? recovery : undefined;
     return undefined;
   }
 

@@ -10,22 +10,12 @@ import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
 import { consultBackup } from "./consult-backup.ts";
 import { consultWitness, type RecoveryPorts, signOfLifeMs, withWitness } from "./consult-witness.ts";
+import { type ForcedRecovery, findRunningMembers, isDrill } from "./drill.ts";
 import { lossLevels, planRecovery } from "./plan-recovery.ts";
-import type { RecoveryRequest } from "./recovery-files.ts";
-import type { Survivor } from "./survivor.ts";
 
 /** The I/O interfaces of a starting member that a recovery uses. */
 export interface ForcedStartPorts extends RecoveryPorts {
   readonly backup?: { readonly store: ObjectStore; readonly url?: string } | undefined;
-}
-
-/** A quorum recovery that a starting member is about to carry out. */
-export interface ForcedRecovery {
-  readonly survivor: Survivor;
-  /** The request to carry out; undefined for `--force-new-cluster`. */
-  readonly request: RecoveryRequest | undefined;
-  /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
-  readonly hasMoved: boolean;
 }
 
 /** The possible data loss that the new generation records, or the reason why the recovery is refused. */
@@ -33,23 +23,24 @@ export type Clearance =
   | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
   | { readonly refusal: string };
 
-/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable and this data is not a copy. */
+/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable and this is not a drill. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, log } = ports;
   const { survivor, request, hasMoved } = recovery;
   const acceptsLoss = request?.acceptsLoss === true;
 
   if (survivor.witness !== undefined) log.info("consulting the witness before the quorum recovery");
-  // A copy can be distinguished from its running original only after the original has renewed its token.
-  if (survivor.witness !== undefined && hasMoved) await waitMs(clock, signOfLifeMs);
+  const running = await findRunningMembers(ports, recovery);
   const [backup, witness] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),
-    consultWitness(ports, { survivor, holderToken: request?.holderToken }),
+    running instanceof Error ? running : consultWitness(ports, { survivor, holderToken: request?.holderToken }),
   ]);
   const evidence = witness instanceof Error ? undefined : witness;
+  const sparesWitness = evidence !== undefined && running instanceof Set && isDrill(recovery, { evidence, running });
 
-  const isDrill = hasMoved && evidence?.isCopy === true;
-  const plan = planRecovery(survivor, { witness, backup, acceptsLoss: acceptsLoss || isDrill });
+  // A drill at another address becomes a separate cluster, so a running holder or an earlier recovery is no reason to refuse it.
+  const findings = { witness, backup, isDrill: sparesWitness, acceptsLoss: acceptsLoss || (sparesWitness && hasMoved) };
+  const plan = planRecovery(survivor, findings);
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
@@ -58,7 +49,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
 
-  const mayFence = evidence !== undefined && !evidence.isCopy;
+  const mayFence = evidence !== undefined && !sparesWitness;
   const fenced = mayFence ? await withWitness(ports, survivor, (access) => access.fence(evidence)) : undefined;
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (fenced instanceof Error && (request?.loss === "none" || evidence?.isHolderRunning === true))
@@ -74,18 +65,24 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   return { loss: "none", isFenceDue };
 }
 
-/** Keeps trying to fence a witness that was unreachable, until that succeeds, it shows a copy or a rival recovery, or the member stops. */
+/** Keeps trying to fence a witness that was unreachable, until that succeeds, it shows a drill or a rival recovery, or the member stops. */
 export async function fenceLater(
   ports: RecoveryPorts,
-  { survivor, lifetime }: { readonly survivor: Survivor; readonly lifetime: { readonly isOver: boolean } },
+  { recovery, lifetime }: { readonly recovery: ForcedRecovery; readonly lifetime: { readonly isOver: boolean } },
 ): Promise<void> {
-  while (!lifetime.isOver) {
-    const isDone = await withWitness(ports, survivor, async (witness) => {
-      const evidence = await witness.consult();
-      return evidence.isCopy || evidence.rivalId !== undefined || (await witness.fence(evidence));
-    });
-    if (isDone === true) return;
+  while (!lifetime.isOver && !(await tryFence(ports, recovery))) await waitMs(ports.clock, signOfLifeMs);
+}
 
-    await waitMs(ports.clock, signOfLifeMs);
-  }
+/** Returns whether the witness needs no further attempt. */
+async function tryFence(ports: RecoveryPorts, recovery: ForcedRecovery): Promise<boolean> {
+  const running = await findRunningMembers(ports, recovery);
+  if (running === undefined || running instanceof Error) return false;
+
+  const isDone = await withWitness(ports, recovery.survivor, async (witness) => {
+    const evidence = await witness.consult();
+    return (
+      isDrill(recovery, { evidence, running }) || evidence.rivalId !== undefined || (await witness.fence(evidence))
+    );
+  });
+  return isDone === true;
 }

@@ -56,11 +56,11 @@ export async function withWitness<Result>(
   // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed entries without
   // the survivor.
   const epoch = witness.epoch || survivor.commit;
-  const path = `${memberPaths(survivor).member}/witness-token`;
+  const memberDir = memberPaths(survivor).member;
   try {
     const store = await access.open(witness.url);
     const place = { store, random, witnessId: witness.id, clusterId, memberId };
-    return await use(new WitnessFence(place, { disk, path, epoch })).finally(() => store.close());
+    return await use(new WitnessFence(place, { disk, memberDir, epoch })).finally(() => store.close());
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     return error as Error;

@@ -1,4 +1,5 @@
-export { beginRecovery, type ForcedRecovery, type ForcedStartPorts, fenceLater } from "./begin-recovery.ts";
+export { beginRecovery, type ForcedStartPorts, fenceLater } from "./begin-recovery.ts";
+export type { ForcedRecovery } from "./drill.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export { type RecoveryRequest, readRequest, recordLocations, removeRequest, writeRequest } from "./recovery-files.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";

@@ -37,6 +37,8 @@ export interface Findings {
   readonly witness: WitnessFinding | undefined;
   readonly backup: BackupFinding | undefined;
   readonly acceptsLoss: boolean;
+  /** Whether the recovery is a drill, which leaves the witness alone. Only the start can tell, so `etcdutl` leaves it undefined. */
+  readonly isDrill?: boolean;
 }
 
 /** Returns the text that identifies a survivor's state, in a request and in messages. */
@@ -64,7 +66,7 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     lines.push("This member waits for an operator, so its cluster may have gone on with another history.");
   else if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
-  if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness)}`);
+  if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness, findings)}`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
   return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
@@ -90,23 +92,30 @@ function refusalOf(survivor: Survivor, { witness, acceptsLoss }: Findings): stri
   const override = "etcdutl recover-quorum --accept-data-loss";
   const other = nameOf(survivor, witness.record.writer);
   if (witness.rivalId !== undefined)
-    return `the quorum was already recovered on member ${other}: join it, or if it is lost too, use ${override}`;
+    return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}`;
   if (witness.isHolderRunning)
     return `member ${other} is running and holds the witness: repair the link to it, or discard its writes with ${override}`;
   return undefined;
 }
 
-function describeWitness(survivor: Survivor, witness: WitnessFinding): string {
+function describeWitness(survivor: Survivor, witness: WitnessFinding, { isDrill }: Findings): string {
   if (witness instanceof Error)
     return `cannot be read (${witness.message}). Make sure that no other member is running alone.`;
 
   const other = `member ${nameOf(survivor, witness.record.writer)}`;
-  const fate = witness.isCopy
-    ? "This data directory is an outdated copy, so the recovery does not fence the witness. The newer data could still lead alone: keep it stopped."
-    : "The recovery fences and drops the witness.";
-  if (witness.rivalId !== undefined) return `fenced by a recovery on ${other}.`;
+  const fate = describeFate(witness.isCopy, isDrill);
+  if (witness.rivalId !== undefined) return `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}.`;
   if (witness.holder === undefined) return `no other member holds it. ${fate}`;
   return `${other} went on without this data, and ${witness.isHolderRunning ? "is running" : "has stopped using the witness"}. ${fate}`;
+}
+
+function describeFate(isCopy: boolean, isDrill: boolean | undefined): string {
+  const fence = "The recovery fences and drops the witness";
+  if (!isCopy) return `${fence}.`;
+
+  const copy = "This data directory is an outdated copy.";
+  if (isDrill === undefined) return `${copy} ${fence}, unless its start finds the original cluster running.`;
+  return isDrill ? `${copy} The original cluster is running, and keeps the witness.` : `${copy} ${fence}.`;
 }
 
 function describeBackup({ index, commit }: Survivor, backup: BackupFinding | undefined): string {
@@ -121,6 +130,10 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
   if (backup.index > commit)
     return `ends at ${end}. It has more only if a later leader replaced the entries after ${commit}.`;
   return `has nothing more. It ends at ${end}.`;
+}
+
+function rivalOf(survivor: Survivor, id: bigint): string {
+  return id === survivor.memberId ? "another copy of this member" : `member ${nameOf(survivor, id)}`;
 }
 
 function nameOf({ membership }: Survivor, id: bigint): string {

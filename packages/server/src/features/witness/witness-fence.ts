@@ -2,7 +2,8 @@
  * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then fence the
  * witness.
  *
- * Invariants: the fence replaces only the record that was consulted, and a copy of a data directory never writes the fence.
+ * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence takes it for
+ * its own.
  */
 import {
   decodeWitnessRecord,
@@ -11,9 +12,8 @@ import {
   mayLackCommits,
   type WitnessRecord as State,
 } from "@etcd-ts/raft";
-import { assert } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
-import type { Disk } from "../../ports/index.ts";
+import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
@@ -28,7 +28,10 @@ export interface WitnessEvidence {
   readonly mayLackCommits: boolean;
   /** The member that may be committing without the survivor. Its token changes for as long as it runs. */
   readonly holder: { readonly id: bigint; readonly token: string } | undefined;
-  /** The ID of another member whose quorum recovery has already fenced the witness; undefined if there is none. */
+  /**
+   * The ID of the member whose quorum recovery has already fenced the witness, unless that recovery ran on this data directory. It
+   * is the survivor's own ID if the recovery ran on another copy of its data.
+   */
   readonly rivalId: bigint | undefined;
 }
 
@@ -38,13 +41,18 @@ export class WitnessFence {
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
   readonly #survivor: { readonly from: bigint; readonly epoch: number };
+  readonly #disk: Disk;
+  /** The file with the last fence that this data directory has tried to write. */
+  readonly #fencePath: string;
 
-  /** `path` is the member's token file. `epoch` is the witness epoch at the end of the member's Raft log. */
-  constructor(place: WitnessPlace, { disk, path, epoch }: { disk: Disk; path: string; epoch: number }) {
+  /** `memberDir` is the folder `member` of the data directory. `epoch` is the witness epoch at the end of the member's Raft log. */
+  constructor(place: WitnessPlace, { disk, memberDir, epoch }: { disk: Disk; memberDir: string; epoch: number }) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
-    this.#guard = new CloneGuard(place, { disk, path });
+    this.#guard = new CloneGuard(place, { disk, path: `${memberDir}/witness-token` });
     this.#survivor = { from: place.memberId, epoch };
+    this.#disk = disk;
+    this.#fencePath = `${memberDir}/witness-fence`;
   }
 
   /** Reads the record and the tokens. Writes nothing. */
@@ -56,22 +64,34 @@ export class WitnessFence {
     const isCopy = await isOutdatedCopy(this.#guard);
     const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
     const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holder: undefined, rivalId: undefined };
-    if (isFenced(record))
-      return record.writer === this.#place.memberId ? evidence : { ...evidence, rivalId: record.writer };
+    if (isFenced(record)) {
+      const isOwn = (await readTextFile(this.#disk, this.#fencePath)) === fenceText(payload);
+      return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer };
+    }
     if (!mayLack) return evidence;
 
-    const stored = await this.#place.store.read(objectName({ ...this.#place, memberId: record.writer }, "token"));
-    return { ...evidence, holder: { id: record.writer, token: new TextDecoder().decode(stored?.bytes) } };
+    return { ...evidence, holder: { id: record.writer, token: await this.tokenOf(record.writer) } };
   }
 
-  /** Makes the witness refuse every later request. Returns false, and writes nothing, if the record has changed since `consult`. */
-  async fence({ payload, record, isCopy }: WitnessEvidence): Promise<boolean> {
-    assert(!isCopy, "a copy of a data directory does not fence the original's witness");
+  /** Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written none. */
+  async tokenOf(memberId: bigint): Promise<string> {
+    const stored = await this.#place.store.read(objectName({ ...this.#place, memberId }, "token"));
+    return new TextDecoder().decode(stored?.bytes);
+  }
+
+  /** Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`. */
+  async fence({ payload, record, rivalId }: WitnessEvidence): Promise<boolean> {
+    if (isFenced(record) && rivalId === undefined) return true;
 
     const fenced = fenceWitness(record, this.#survivor);
+    await replaceTextFile(this.#disk, { path: this.#fencePath, text: fenceText(fenced) });
     const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
     return equalBytes(stored, fenced);
   }
+}
+
+function fenceText(payload: Uint8Array): string {
+  return `${payload.join(" ")}\n`;
 }
 
 /** Returns whether the store has a token that this data directory does not know. Rejects if the token cannot be read. */
