@@ -34,12 +34,11 @@ function watchedProcess() {
   };
 }
 
-test("one garbage collection runs each time memory use has grown by 8 MiB, but not until five seconds after the process was busy", async () => {
+test("one garbage collection runs each time memory use has grown by 8 MiB, but not while the process is busy", async () => {
   const collectionsAfter = watchedProcess();
 
   assert.equal(await collectionsAfter({ mebibytes: 67, load: 0 }), 0);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0.3 }), 0);
-  for (let second = 1; second < 5; second++) assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 0);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 200, load: 0 }), 1);
   assert.equal(await collectionsAfter({ mebibytes: 208, load: 0 }), 2);

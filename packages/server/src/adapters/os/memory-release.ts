@@ -22,8 +22,6 @@ const idleShareMax = 0.05;
  * than half of one.
  */
 export const busyShareMin = 0.25;
-/** Time after a busy interval in which no memory is released, so that a load of short bursts does not shrink and regrow the heap. */
-const afterBusyMs = 5_000;
 /**
  * Minimum pause between garbage collections under load, per MiB of memory. A collection takes less than 0.5 ms per MiB, so
  * collecting takes at most 1 % of the time.
@@ -49,7 +47,6 @@ export function releaseMemoryByLoad({
 }: MemoryReleaseParts): void {
   let lowBytes = memory.measure().anonymousBytes;
   let pauseEndMs = 0;
-  let busyEndMs = 0;
 
   const release = async (): Promise<void> => {
     await memory.collectIncrementally();
@@ -64,9 +61,8 @@ export function releaseMemoryByLoad({
 
     clock.setTimer(intervalMs, () => {
       const isIdle = activeMs() - activeBeforeMs <= idleShareMax * intervalMs;
-      const nowMs = clock.nowMs();
-      if (cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs) busyEndMs = nowMs + afterBusyMs;
-      if (nowMs < busyEndMs || (!isIdle && nowMs < pauseEndMs)) return checkLater();
+      const isBusy = cpuMs() - cpuBeforeMs >= busyShareMin * intervalMs;
+      if (isBusy || (!isIdle && clock.nowMs() < pauseEndMs)) return checkLater();
 
       const { anonymousBytes } = memory.measure();
       lowBytes = Math.min(lowBytes, anonymousBytes);
