@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { processFigures } from "@etcd-ts/test";
 import { inTurn } from "../in-turn.ts";
+import { onQuietHost } from "../quiet-host.ts";
 import { anonymousMbOf, type Side, sides } from "../servers.ts";
 import { startWithMutualTls } from "../shapes/index.ts";
 import { type Costs, measureCosts } from "./cluster-costs.ts";
@@ -35,7 +36,7 @@ export async function runDays(binaries: Record<Side, string>, options: DayOption
   for (let round = 0; round < options.rounds; round++) {
     for (const side of inTurn(sides, round)) {
       console.error(`run ${round + 1} of ${options.rounds}: ${binaries[side]}`);
-      runs[side].push(await runDay(binaries[side], options));
+      runs[side].push(await onQuietHost(() => runDay(binaries[side], options)));
     }
   }
   return runs;

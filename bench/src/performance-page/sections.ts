@@ -5,6 +5,7 @@ import { countsTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "..
 import { type FailoverResult, measureFailover } from "../failover.ts";
 import { loads } from "../loads.ts";
 import { fullEffort, measureLoad } from "../main.ts";
+import { onQuietHost } from "../quiet-host.ts";
 import { type Row, tableFoot, tableHead, tableLine } from "../report.ts";
 import type { Effort, Side } from "../servers.ts";
 import { compareShapes } from "../shapes/index.ts";
@@ -130,7 +131,7 @@ function effortOf({ rounds, scale }: SectionOptions): Effort {
 async function measureLoads(names: readonly string[], options: SectionOptions): Promise<Row[]> {
   const rows: Row[] = [];
   for (const load of loads.filter(({ name }) => names.includes(name))) {
-    rows.push(await measureLoad(load, { binaries: options.binaries, effort: effortOf(options) }));
+    rows.push(await onQuietHost(() => measureLoad(load, { binaries: options.binaries, effort: effortOf(options) })));
   }
   return rows;
 }
