@@ -71,7 +71,7 @@ test("a fenced witness record refuses votes, holds and releases, and remembers w
   ];
 
   for (const { record, mayLack } of cases) {
-    const payload = fenceWitness(record, survivor);
+    const payload = fenceWitness(record, { from: survivor.from, mayLack, nonce: 7 });
     const fenced = decodeWitnessRecord(payload)!;
     assert.equal(mayLackCommits(record, survivor), mayLack);
     assert.equal(mayLackCommits(fenced, survivor), mayLack);

@@ -77,12 +77,14 @@ export function mayLackCommits(record: WitnessRecord, { from, epoch }: Survivor)
 }
 
 /**
- * Returns a fenced copy of the record, which refuses all later requests. `mayLackCommits` gives the same result for the fenced
- * record, so a recovery can be repeated.
+ * Returns a fenced copy of the record, which refuses all later requests. `mayLackCommits` gives `mayLack` for the fenced record, so a
+ * recovery can be repeated. `nonce` makes the fence differ from one that another copy of the survivor writes.
  */
-export function fenceWitness(record: WitnessRecord, survivor: Survivor): Uint8Array {
-  const isHeld = mayLackCommits(record, survivor);
-  return encode({ ...record, epoch: fencedEpoch, sequence: record.sequence + 1, writer: survivor.from, isHeld });
+export function fenceWitness(
+  record: WitnessRecord,
+  { from, mayLack, nonce }: { readonly from: bigint; readonly mayLack: boolean; readonly nonce: number },
+): Uint8Array {
+  return encode({ term: record.term, epoch: fencedEpoch, sequence: nonce, writer: from, isHeld: mayLack });
 }
 
 function encode(record: WitnessRecord): Uint8Array {

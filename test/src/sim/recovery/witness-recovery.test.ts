@@ -139,6 +139,29 @@ test("a recovery drill on an image of a stopped member does not stop the holder 
   await site.put(leader, "later");
 });
 
+test("a recovery drill that accepts data loss does not stop the holder of the witness", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const drill = new Machine(site.world, { name: "drill", host: "drill", flags: () => [] });
+  drill.volume = await outdatedImage(site, follower);
+  follower.stop();
+  await site.put(leader, "new");
+
+  await site.recover(drill, { acceptsLoss: true });
+  await site.startAlone(drill);
+  await site.pass(20_000);
+  await site.put(leader, "later");
+});
+
+test("a recovery drill leaves the witness to a healthy pair in which the original cannot reach it", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const image = await outdatedImage(site, follower);
+  site.world.storage.cutOff.add(follower.host);
+  await site.startAlone(forcedCopy(site, image));
+
+  follower.stop();
+  await site.put(leader, "later");
+});
+
 for (const place of ["its own address", "another address"]) {
   test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async () => {
     const { site, leader, follower } = await RecoverySite.start(pair);
@@ -146,6 +169,8 @@ for (const place of ["its own address", "another address"]) {
     await site.put(leader, "new");
     const image = await outdatedImage(site, leader);
     leader.stop();
+    site.isolate(follower);
+    follower.start();
 
     const realDisk = leader.volume;
     const survivor = place === "its own address" ? leader : forcedCopy(site, image);

@@ -5,7 +5,7 @@ import { decodeWaitingReport } from "../joining/index.ts";
 /** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
 export const strandedProblem: doctorpb.Problem = {
   message:
-    "its data directory is empty, and it cannot join while the cluster has no leader: mount its volume again, " +
+    "its data directory is empty, and it can join only through a leader: if none is elected, mount its volume again, " +
     "or bring back a quorum of the other members (docs/disaster-recovery.md)",
   command: "",
   loses: "",

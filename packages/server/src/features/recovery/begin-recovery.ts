@@ -36,7 +36,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     running instanceof Error ? running : consultWitness(ports, { survivor, holderToken: request?.holderToken }),
   ]);
   const evidence = witness instanceof Error ? undefined : witness;
-  const sparesWitness = evidence !== undefined && running instanceof Set && isDrill(recovery, { evidence, running });
+  const sparesWitness = evidence !== undefined && running instanceof Set && isDrill(survivor, { evidence, running });
 
   // A drill at another address becomes a separate cluster, so a running holder or an earlier recovery is no reason to refuse it.
   const findings = { witness, backup, isDrill: sparesWitness, acceptsLoss: acceptsLoss || (sparesWitness && hasMoved) };
@@ -54,6 +54,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (fenced instanceof Error && (request?.loss === "none" || evidence?.isHolderRunning === true))
     return { refusal: `cannot fence the witness: ${fenced.message}` };
+  if (fenced instanceof Error) log.warn("cannot fence the witness; will retry", { error: fenced.message });
   // Wait for the member that holds the witness, which stops when its next check finds the fence.
   if (fenced === true && evidence?.isHolderRunning === true) await waitMs(clock, signOfLifeMs);
 
@@ -81,7 +82,9 @@ async function tryFence(ports: RecoveryPorts, recovery: ForcedRecovery): Promise
   const isDone = await withWitness(ports, recovery.survivor, async (witness) => {
     const evidence = await witness.consult();
     return (
-      isDrill(recovery, { evidence, running }) || evidence.rivalId !== undefined || (await witness.fence(evidence))
+      isDrill(recovery.survivor, { evidence, running }) ||
+      evidence.rivalId !== undefined ||
+      (await witness.fence(evidence))
     );
   });
   return isDone === true;

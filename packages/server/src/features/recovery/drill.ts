@@ -39,18 +39,19 @@ export function findRunningMembers(
   });
 }
 
-/** Returns whether a recovery is a drill. `running` is the result of `findRunningMembers`, and `evidence` was read after it. */
+/**
+ * Returns whether the survivor is a copy whose original cluster may be serving. `running` is the result of `findRunningMembers`, and
+ * `evidence` was read after it.
+ */
 export function isDrill(
-  { survivor, request, hasMoved }: ForcedRecovery,
+  { memberId, membership }: Survivor,
   { evidence, running }: { readonly evidence: WitnessEvidence; readonly running: ReadonlySet<bigint> },
 ): boolean {
-  if (!evidence.isCopy) return false;
+  const { isCopy, holder } = evidence;
+  if (!isCopy || running.size === 0) return false;
+  if (running.has(memberId)) return true;
 
-  const acceptsLoss = request?.acceptsLoss === true;
-  const isOriginalRunning = running.has(survivor.memberId);
-  const isHolderRunning = evidence.holder !== undefined && running.has(evidence.holder.id);
-  if (!hasMoved) return isOriginalRunning && !(isHolderRunning && acceptsLoss);
-
-  const mayBeServing = isHolderRunning || 2 * running.size > survivor.membership.voters.length;
-  return isOriginalRunning || (mayBeServing && !acceptsLoss);
+  // Members that are no majority cannot serve while a stopped member holds the witness.
+  const isHolderStopped = holder !== undefined && !running.has(holder.id);
+  return !isHolderStopped || 2 * running.size > membership.voters.length;
 }

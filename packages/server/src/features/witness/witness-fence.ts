@@ -13,7 +13,7 @@ import {
   type WitnessRecord as State,
 } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
@@ -80,11 +80,16 @@ export class WitnessFence {
   }
 
   /** Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`. */
-  async fence({ payload, record, rivalId }: WitnessEvidence): Promise<boolean> {
+  async fence({ payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence): Promise<boolean> {
     if (isFenced(record) && rivalId === undefined) return true;
 
-    const fenced = fenceWitness(record, this.#survivor);
-    await replaceTextFile(this.#disk, { path: this.#fencePath, text: fenceText(fenced) });
+    const { memberId, random } = this.#place;
+    const fenced = fenceWitness(record, { from: memberId, mayLack, nonce: random.below(2 ** 32) });
+    // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs --accept-data-loss.
+    await replaceTextFile(this.#disk, { path: this.#fencePath, text: fenceText(fenced) }).catch((error: Error) => {
+      if (!(error instanceof DiskError)) throw error;
+    });
+
     const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
     return equalBytes(stored, fenced);
   }
