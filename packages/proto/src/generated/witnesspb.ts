@@ -240,6 +240,7 @@ export interface WitnessReport {
   isStopped: boolean;
   holder: string;
   isUnconfirmed: boolean;
+  isFenced: boolean;
 }
 
 export function createWitnessReport(init: Partial<WitnessReport> = {}): WitnessReport {
@@ -252,6 +253,7 @@ export function createWitnessReport(init: Partial<WitnessReport> = {}): WitnessR
     isStopped: init.isStopped ?? false,
     holder: init.holder ?? "",
     isUnconfirmed: init.isUnconfirmed ?? false,
+    isFenced: init.isFenced ?? false,
   };
 }
 
@@ -265,11 +267,13 @@ export function sizeWitnessReport(message: WitnessReport): number {
   { const v = message.isStopped; if (v) { size += 1 + 1; } }
   { const v = message.holder; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.isUnconfirmed; if (v) { size += 1 + 1; } }
+  { const v = message.isFenced; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeWitnessReport(message: WitnessReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.isFenced; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 72; } }
   { const v = message.isUnconfirmed; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 64; } }
   { const v = message.holder; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
   { const v = message.isStopped; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 48; } }
@@ -290,6 +294,7 @@ export function readWitnessReport(r: Reader, end: number, base?: WitnessReport):
   let isStopped: boolean = base === undefined ? false : base.isStopped;
   let holder: string = base === undefined ? "" : base.holder;
   let isUnconfirmed: boolean = base === undefined ? false : base.isUnconfirmed;
+  let isFenced: boolean = base === undefined ? false : base.isFenced;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -301,10 +306,11 @@ export function readWitnessReport(r: Reader, end: number, base?: WitnessReport):
       case 48: isStopped = readBool(r, end); break;
       case 58: holder = readString(r, end); break;
       case 64: isUnconfirmed = readBool(r, end); break;
+      case 72: isFenced = readBool(r, end); break;
       default: skipField(r, tag, { end, type: WitnessReport });
     }
   }
-  return { id, isCounted, isDegraded, isReleased, problem, isStopped, holder, isUnconfirmed, };
+  return { id, isCounted, isDegraded, isReleased, problem, isStopped, holder, isUnconfirmed, isFenced, };
 }
 
 /** Codec of witnesspb.WitnessReport. */
@@ -317,6 +323,7 @@ export const WitnessReport: Codec<WitnessReport> = defineMessage<WitnessReport>(
   { number: 6, protoName: "is_stopped", localName: "isStopped", goName: "IsStopped", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 7, protoName: "holder", localName: "holder", goName: "Holder", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 8, protoName: "is_unconfirmed", localName: "isUnconfirmed", goName: "IsUnconfirmed", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 9, protoName: "is_fenced", localName: "isFenced", goName: "IsFenced", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createWitnessReport, size: sizeWitnessReport, write: writeWitnessReport, read: readWitnessReport });
 
 /** Message witnesspb.WitnessPeerRequest. */

@@ -186,6 +186,25 @@ for (const place of ["its own address", "another address"]) {
   });
 }
 
+test("doctor warns the members that a recovery has left behind, before and after they form a quorum", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const survivor = forcedCopy(site, await outdatedImage(site, leader));
+  site.stopAll();
+  await site.startAlone(survivor);
+  survivor.stop();
+  const firstFinding = async () => (await new Terminal(site.world).doctor()).findings[0]!;
+
+  leader.start();
+  await site.pass(10_000);
+  assert.match((await firstFinding()).message, /has fenced the witness.*before you start any other member/);
+
+  follower.start();
+  await site.put(leader, "later");
+  const { severity, message } = await firstFinding();
+  assert.equal(severity, "critical");
+  assert.match(message, /a recovered cluster may have writes that this one lacks/);
+});
+
 test("a recovery on an image of a member fences a witness that returns later", async () => {
   const { site, leader } = await degradedPair();
   const image = await outdatedImage(site, leader);
@@ -237,6 +256,7 @@ test("doctor names a holder of the witness that has returned with --join and an 
   const messages = findings.map(({ message }) => message).join("\n");
   assert.match(messages, new RegExp(`${leader.name} waits for an operator: its data directory is empty`));
   assert.match(messages, new RegExp(`${leader.name} holds the witness's vote`));
+  assert.doesNotMatch(messages, /Start or reconnect/);
 });
 
 test("two members that restart together elect a leader even if the witness does not respond", async () => {

@@ -7,6 +7,9 @@ import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.t
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
 
 const critical = { check: "quorum", severity: "critical" } as const;
+const fencedRisk =
+  "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
+  "Choose between the two histories (docs/disaster-recovery.md)";
 
 /** Reports a cluster that cannot commit entries, and warns about a two-voter cluster without a witness. */
 export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault> {
@@ -31,9 +34,15 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
 
 /** Finds a cluster that relies on its witness now, and a witness that would not help when it is needed. */
 export function* checkWitness(view: ClusterView): Iterable<Fault> {
-  const { voters } = availabilityOf(view);
+  const { voters, hasQuorum } = availabilityOf(view);
   const responding = reporting(voters);
   const warning = { check: "witness", severity: "warning", steps: [inspect("witness status")] } as const;
+
+  // Without a quorum, the finding of the quorum check reports the fence.
+  if (hasQuorum && isWitnessFenced(view)) {
+    const message = `${fencedRisk}. If that recovery was a drill or was canceled, run etcdctl witness set again.`;
+    yield { ...warning, severity: "critical", message };
+  }
 
   const failing = responding.filter(({ report }) => report.witness?.problem);
   for (const member of failing)
@@ -51,6 +60,11 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
   const silent = voters.filter(({ error }) => error !== "");
   const saving = saveSteps(view, access);
 
+  if (isWitnessFenced(view)) {
+    const message = `The members that respond have no quorum. ${fencedRisk}, before you start any other member.`;
+    return { ...critical, message, steps: [...saving, ...recoverySteps(view, "the recovered cluster")] };
+  }
+
   if (2 * silent.length < voters.length) {
     const message = "No leader is confirmed, although most voters run. Check their peer connections, disks and logs.";
     if (!isWitnessHeld(view)) return { ...critical, message, steps: saving };
@@ -67,7 +81,13 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
     ? ` ${nameOf(holder)} holds the witness's vote, and may have writes that no other member has.`
     : "";
 
-  const message = `The members that respond have no quorum, and serve no writes. Start or reconnect ${namesOf(silent)}${doubt}. If that is impossible, see docs/disaster-recovery.md.${held}`;
+  const down = silent.filter(({ waiting }) => waiting === undefined);
+  const remedy =
+    down.length > 0
+      ? `Start or reconnect ${namesOf(down)}${doubt}`
+      : `Resolve what ${namesOf(silent)} ${silent.length === 1 ? "waits" : "wait"} for`;
+
+  const message = `The members that respond have no quorum, and serve no writes. ${remedy}. If that is impossible, see docs/disaster-recovery.md.${held}`;
   return { ...critical, message, steps: [...saving, ...recoverySteps(view, namesOf(silent))] };
 }
 
@@ -101,8 +121,8 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   const host = nameOf(survivor);
   const plan: Step = { action: { kind: "planRecovery", ...files }, host, condition: "it is stopped" };
 
-  // The member that holds the witness has committed writes on its own. Advise only the dry run, which shows whether that member is alive.
-  if (isWitnessHeld(view)) return [plan];
+  // A holder of the witness, or a recovered cluster, has committed writes on its own. Advise only the dry run, which describes them.
+  if (isWitnessHeld(view) || isWitnessFenced(view)) return [plan];
 
   const condition = `it is stopped, and ${lost} will never return`;
   return [plan, { action: { kind: "recoverQuorum", ...files }, host, condition }];
@@ -110,4 +130,8 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
 
 function isWitnessHeld({ members }: ClusterView): boolean {
   return members.some(({ report }) => report?.witness?.isDegraded || report?.witness?.holder);
+}
+
+function isWitnessFenced({ members }: ClusterView): boolean {
+  return members.some(({ report }) => report?.witness?.isFenced);
 }

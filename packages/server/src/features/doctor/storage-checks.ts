@@ -90,8 +90,8 @@ export function* checkFsync(view: ClusterView): Iterable<Fault> {
 }
 
 /** Finds a continuous backup that cannot be restored, or that is behind. */
-export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
-  const backups = reporting(members).flatMap((member) => {
+export function* checkBackup(view: ClusterView): Iterable<Fault> {
+  const backups = reporting(view.members).flatMap((member) => {
     const { backup, backupIntervalMs } = member.report;
     return backup === undefined || backup.url === "" ? [] : [{ ...backup, member, backupIntervalMs }];
   });
@@ -102,13 +102,18 @@ export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
   const failing = backups.filter(({ error }) => error !== "");
   for (const { member, url, error } of failing) {
     const message = `The backup fails on ${nameOf(member)}: ${error}`;
-    yield { check: "backup", severity: isWorking ? "warning" : "critical", message, steps: backupSteps(member, url) };
+    yield {
+      check: "backup",
+      severity: isWorking ? "warning" : "critical",
+      message,
+      steps: backupSteps(view, member, url),
+    };
   }
 
   // Prefer the uploader's lag, because members on standby learn of uploads late.
   const best = backups.find(({ uploading }) => uploading) ?? backups.toSorted((a, b) => b.lagMs - a.lagMs)[0];
   if (best === undefined || failing.length > 0) return;
-  const warning = { check: "backup", severity: "warning", steps: backupSteps(best.member, best.url) } as const;
+  const warning = { check: "backup", severity: "warning", steps: backupSteps(view, best.member, best.url) } as const;
   if (backups.every(({ newestRestorable }) => newestRestorable === undefined))
     yield { ...warning, message: "The backup has no restorable snapshot yet." };
   else if (best.lagMs > backupLagMsMax + best.backupIntervalMs)
@@ -116,11 +121,14 @@ export function* checkBackup({ members }: ClusterView): Iterable<Fault> {
 }
 
 /** Returns the steps that inspect a backup. The archive is read on the member's host, which has its credentials, key and mount. */
-function backupSteps(member: Reporting, url: string): Step[] {
+function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] {
   const { backupKeyFile } = member.report;
   const key = backupKeyFile ? ["--backup-key-file", backupKeyFile] : [];
+
+  // List the endpoints, because `--cluster` needs a quorum.
+  const endpoints = reporting(view.members).flatMap((each) => endpointsOf(view, each));
   return [
-    inspect("snapshot backup-status --cluster"),
+    { ...inspect("snapshot backup-status"), endpoints },
     runOn(nameOf(member), ["etcdutl", "snapshot", "verify", url, ...key]),
   ];
 }

@@ -6,7 +6,7 @@ import { decodeWaitingReport } from "../joining/index.ts";
 export const strandedProblem: doctorpb.Problem = {
   message:
     "its data directory is empty, and it can join only through a leader: if none is elected, mount its volume again, " +
-    "or bring back a quorum of the other members (docs/disaster-recovery.md)",
+    "or else start the other members, restore a backup or recover the quorum (docs/disaster-recovery.md)",
   command: "",
   loses: "",
   isCritical: false,

@@ -281,7 +281,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const quarantine = mismatchQuarantine(error);
     if (this.#options.join !== undefined || error.kind === "diverged") return this.restart(quarantine);
 
-    const advice = "run etcdctl member remove and member add for it, and start it on an empty data directory";
+    const advice =
+      "start the member on its current data, or if that is lost, run etcdctl member remove and member add for it, and start it on an empty data directory";
     this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
   }
 

@@ -92,7 +92,9 @@ function refusalOf(survivor: Survivor, { witness, acceptsLoss }: Findings): stri
   const override = "etcdutl recover-quorum --accept-data-loss";
   const other = nameOf(survivor, witness.record.writer);
   if (witness.rivalId !== undefined)
-    return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}`;
+    return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`;
+  if (witness.isHolderRunning && witness.isCopy)
+    return `member ${other} is running and holds the witness, and this data is an outdated copy: repair the link to it, or start a separate cluster for a drill with ${override}`;
   if (witness.isHolderRunning)
     return `member ${other} is running and holds the witness: repair the link to it, or discard its writes with ${override}`;
   return undefined;

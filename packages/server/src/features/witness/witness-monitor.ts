@@ -190,13 +190,19 @@ export class WitnessMonitor {
     const member = this.#member;
     const { record } = this;
     if (record === undefined) return "its record is corrupt, or a later release wrote it";
-    if (isFenced(record)) return `a quorum recovery on member ${formatId(record.writer)} has fenced it`;
+    if (isFenced(record)) return `a quorum recovery on ${this.#survivorOf(record)} has fenced it`;
     const hasWritten = (role === "holding" || role === "released") && role === this.#link.role && term === member.term;
     if (!hasWritten) return "";
     const isOwn = record.writer === member.memberId && record.term === term && record.isHeld === (role === "holding");
     return isOwn
       ? ""
       : `its record is not the one that this leader wrote in term ${term}: member ${formatId(record.writer)} wrote it in term ${record.term}`;
+  }
+
+  #survivorOf({ writer }: WitnessRecord): string {
+    const { memberId, membership } = this.#member;
+    if (writer === memberId) return "a copy of this member's data";
+    return `member ${membership.member(writer)?.name || formatId(writer)}`;
   }
 
   #checked(problem: string): void {

@@ -1,5 +1,6 @@
 /** The witness as a feature of a member: sets and removes it, connects the Raft driver to its record, and reports its state. */
 import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
+import { isFenced } from "@etcd-ts/raft";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service, WitnessLink } from "../../member/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
@@ -115,6 +116,7 @@ export class Witness implements Service {
       isStopped,
       holder: isStopped && isHeld ? formatId(record.writer) : "",
       isUnconfirmed: monitor.isUnconfirmed,
+      isFenced: record !== undefined && isFenced(record),
       problem: this.#holderGuard?.problem || monitor.problem,
     };
   }
