@@ -7,8 +7,8 @@
  * or its sender gets no response and it takes effect at any later time or never.
  *
  * Checked: one leader per term; no two nodes commit different entries at an index; no leader can confirm a stale read; a recovery that
- * promises to lose nothing has every entry that is ever committed;
- * the witness grants nothing after a recovery on an image (ADR 0033).
+ * promises to lose nothing has every entry that is ever committed; the witness grants nothing after a recovery on an image
+ * (ADR 0033).
  * Left to the simulations: writes that are not durable yet, snapshots, and replacing one witness by another.
  *
  * Bounds: NODES (at most 4), VOTERS (the initial ones, as a bit set), TERMS, ENTRIES, CHANGES (entries that change the voters or the
