@@ -104,6 +104,7 @@ export interface DataFiles {
       readonly walDir?: string | undefined;
       readonly backupUrl?: string | undefined;
       readonly acceptsLoss?: boolean;
+      readonly isDrill?: boolean;
       readonly isDryRun?: boolean;
       /** Receives the lines of a report on which writes the recovery can lose. */
       readonly onReport?: (lines: readonly string[]) => void;

@@ -11,7 +11,8 @@ export const recoverQuorumCommand: Command<UtlSession> = {
 with the same flags, removes all other members, unless its data has changed since. Members with --join then join again; those
 with writes that the survivor lacks keep them and wait for "etcdutl rejoin".
 
-It is refused while another member is running and holds the witness. Finding that out takes up to 15 s.`,
+It is refused while the witness shows that other members may be serving. Finding that out takes up to 15 s. It fences the witness,
+which stops the old members, so use --drill to practice on a copy.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
     {
@@ -26,7 +27,13 @@ It is refused while another member is running and holds the witness. Finding tha
       name: "accept-data-loss",
       kind: "bool",
       preset: "false",
-      usage: "Stop a running holder of the witness, and let members set aside the writes that the survivor lacks",
+      usage: "Stop the members that use the witness, and let members set aside the writes that the survivor lacks",
+    },
+    {
+      name: "drill",
+      kind: "bool",
+      preset: "false",
+      usage: "Make a copy a separate cluster at another peer URL, and leave the witness to the original",
     },
     {
       name: "wal-dir",
@@ -45,6 +52,11 @@ It is refused while another member is running and holds the witness. Finding tha
     const { flags, shell } = session;
     if (flags.isOn("cancel") && flags.isOn("dry-run"))
       throw new ExitError(exitCodes.error, "--cancel and --dry-run cannot be combined");
+    if (flags.isOn("drill") && flags.isOn("accept-data-loss"))
+      throw new ExitError(
+        exitCodes.error,
+        "--drill and --accept-data-loss cannot be combined: a drill stops no member",
+      );
 
     const report = await (flags.isOn("cancel") ? cancel(session) : request(session)).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);
@@ -63,14 +75,17 @@ async function request({ flags, files, shell }: UtlSession): Promise<string> {
     walDir: flags.text("wal-dir") || undefined,
     backupUrl: flags.text("backup-url") || undefined,
     acceptsLoss: flags.isOn("accept-data-loss"),
+    isDrill: flags.isOn("drill"),
     isDryRun: flags.isOn("dry-run"),
     onReport: (lines) => shell.out(lines.map((line) => `${line}\n`).join("")),
   });
   if (outcome === "noData" && once === undefined) throw new Error(`${dataDir} holds no member's data`);
 
+  const start = flags.isOn("drill")
+    ? "Start this copy with other peer and client URLs, and without --join. It becomes a separate cluster."
+    : "Start this member with its usual flags. It becomes the only member; then start the others.";
   const reports = {
-    scheduled:
-      "Start this member with its usual flags. It becomes the only member; then start the others. Until then, --cancel undoes this.",
+    scheduled: `${start} Until then, --cancel undoes this.`,
     planned: "Nothing was changed. To recover, repeat the command without --dry-run.",
     tokenUsed: `Nothing to do: token ${once} has been used.`,
     noData: `Nothing to do: ${dataDir} holds no member's data.`,

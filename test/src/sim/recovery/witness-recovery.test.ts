@@ -1,25 +1,10 @@
 /** Tests quorum recovery of two members with a witness. Also tests restarts of the witness holder after its data was lost or reverted. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { Volume } from "../operations/volume.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
-
-const pair = { size: 2, hasWitness: true, joins: false };
-
-/**
- * Returns a two-member cluster whose leader holds the witness, and is the only member with the key `new`. The follower is stopped
- * and cut off.
- */
-async function degradedPair() {
-  const cluster = await RecoverySite.start(pair);
-  const { site, leader, follower } = cluster;
-  follower.stop();
-  site.isolate(follower);
-  await site.put(leader, "new");
-  return cluster;
-}
+import { degradedPair, pair } from "./witness-site.ts";
 
 for (const way of ["tool", "flag"]) {
   test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async () => {
@@ -77,24 +62,6 @@ test("recover-quorum and --force-new-cluster refuse a recovery while the witness
   await site.logged(/--force-new-cluster is left over/);
 });
 
-test("a recovery that accepts the loss fences and stops a running witness holder before the survivor serves", async () => {
-  const { site, leader, follower } = await degradedPair();
-  await site.recover(follower, { acceptsLoss: true });
-  await site.startAlone(follower);
-  assert.ok(leader.member === undefined);
-  await site.waits(leader, "fenced");
-});
-
-test("a witness that was unreachable during a recovery is fenced when it returns", async () => {
-  const { site, leader, follower } = await degradedPair();
-  site.world.storage.cutOff.add(follower.host);
-  await site.recover(follower);
-  await site.startAlone(follower);
-
-  site.world.storage.heal();
-  await site.waits(leader, "fenced");
-});
-
 test("a recovery without the witness holder reports a likely loss, and the holder waits for an operator when it returns", async () => {
   const { site, leader, follower } = await degradedPair();
   leader.stop();
@@ -104,122 +71,6 @@ test("a recovery without the witness holder reports a likely loss, and the holde
   site.isolate();
   leader.start();
   await site.waits(leader, "generation");
-});
-
-test("--force-new-cluster on a copy of the witness holder's disk does not stop the original from accepting writes", async () => {
-  const { site, leader } = await degradedPair();
-  await site.startAlone(forcedCopy(site, leader.volume.copy()));
-
-  await site.pass(20_000);
-  await site.put(leader, "later");
-});
-
-/** Returns a machine at a new address that forces a new cluster on `volume`. */
-function forcedCopy({ world }: RecoverySite, volume: Volume): Machine {
-  const copy = new Machine(world, { name: "copy", host: "copy", flags: () => ["--force-new-cluster"] });
-  copy.volume = volume;
-  return copy;
-}
-
-/** Returns an image of a machine's disk that is older than the machine's last check of the witness. */
-async function outdatedImage(site: RecoverySite, machine: Machine): Promise<Volume> {
-  const image = machine.volume.copy();
-  await site.pass(25_000);
-  return image;
-}
-
-test("a recovery drill on an image of a stopped member does not stop the holder of the witness", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  const image = await outdatedImage(site, follower);
-  follower.stop();
-  await site.put(leader, "new");
-
-  await site.startAlone(forcedCopy(site, image));
-  await site.pass(20_000);
-  await site.put(leader, "later");
-});
-
-test("a recovery drill that accepts data loss does not stop the holder of the witness", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  const drill = new Machine(site.world, { name: "drill", host: "drill", flags: () => [] });
-  drill.volume = await outdatedImage(site, follower);
-  follower.stop();
-  await site.put(leader, "new");
-
-  await site.recover(drill, { acceptsLoss: true });
-  await site.startAlone(drill);
-  await site.pass(20_000);
-  await site.put(leader, "later");
-});
-
-test("a recovery drill leaves the witness to a healthy pair in which the original cannot reach it", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  const image = await outdatedImage(site, follower);
-  site.world.storage.cutOff.add(follower.host);
-  await site.startAlone(forcedCopy(site, image));
-
-  follower.stop();
-  await site.put(leader, "later");
-});
-
-for (const place of ["its own address", "another address"]) {
-  test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async () => {
-    const { site, leader, follower } = await RecoverySite.start(pair);
-    follower.stop();
-    await site.put(leader, "new");
-    const image = await outdatedImage(site, leader);
-    leader.stop();
-    site.isolate(follower);
-    follower.start();
-
-    const realDisk = leader.volume;
-    const survivor = place === "its own address" ? leader : forcedCopy(site, image);
-    survivor.volume = image;
-    if (survivor === leader) await site.recover(leader);
-    await site.startAlone(survivor);
-    survivor.stop();
-
-    leader.replaceVolume(realDisk);
-    await site.pass(20_000);
-    assert.equal(leader.member!.leaderId, 0n);
-    assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on another copy of this member/);
-  });
-}
-
-test("doctor warns the members that a recovery has left behind, before and after they form a quorum", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  const survivor = forcedCopy(site, await outdatedImage(site, leader));
-  site.stopAll();
-  await site.startAlone(survivor);
-  survivor.stop();
-  const firstFinding = async () => (await new Terminal(site.world).doctor()).findings[0]!;
-
-  leader.start();
-  await site.pass(10_000);
-  assert.match((await firstFinding()).message, /has fenced the witness.*before you start any other member/);
-
-  follower.start();
-  await site.put(leader, "later");
-  const { severity, message } = await firstFinding();
-  assert.equal(severity, "critical");
-  assert.match(message, /a recovered cluster may have writes that this one lacks/);
-});
-
-test("a recovery on an image of a member fences a witness that returns later", async () => {
-  const { site, leader } = await degradedPair();
-  const image = await outdatedImage(site, leader);
-  leader.stop();
-
-  const survivor = forcedCopy(site, image);
-  site.world.storage.cutOff.add(survivor.host);
-  await site.startAlone(survivor);
-  site.world.storage.heal();
-  await site.pass(35_000);
-
-  site.isolate(leader);
-  leader.start();
-  await site.pass(20_000);
-  assert.equal(leader.member!.leaderId, 0n);
 });
 
 for (const state of ["empty", "reverted"]) {

@@ -40,7 +40,7 @@ export function* checkWitness(view: ClusterView): Iterable<Fault> {
 
   // Without a quorum, the finding of the quorum check reports the fence.
   if (hasQuorum && isWitnessFenced(view)) {
-    const message = `${fencedRisk}. If that recovery was a drill or was canceled, run etcdctl witness set again.`;
+    const message = `${fencedRisk}. If you keep this one, run etcdctl witness set again.`;
     yield { ...warning, severity: "critical", message };
   }
 
@@ -61,7 +61,7 @@ function quorumLoss(view: ClusterView, access: Access): Fault {
   const saving = saveSteps(view, access);
 
   if (isWitnessFenced(view)) {
-    const message = `The members that respond have no quorum. ${fencedRisk}, before you start any other member.`;
+    const message = `The members that respond have no quorum. ${fencedRisk}.`;
     return { ...critical, message, steps: [...saving, ...recoverySteps(view, "the recovered cluster")] };
   }
 

@@ -325,6 +325,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       return this.#setAside("member", decided.code === "removed" ? decided.reason : "etcdutl rejoin was run");
 
     assert(decided.decision === "keepData", "only a decision ends a quarantine");
+    if (decided.code === "fenced" || decided.code === "generation") await this.#recovery.overruleFence();
     await this.#identity.overrule(decided);
     await endQuarantine(this.#ports.disk, dataDir);
   }
@@ -337,7 +338,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   async #nextStep({ code, loses }: Quarantine): ReturnType<DecisionWait["nextStep"]> {
     const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
     const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
-    const mayBeBestData = code === "reverted-holder" || code === "generation";
+    const mayBeBestData = code === "reverted-holder" || code === "generation" || code === "fenced";
     if (!mayBeBestData || join === undefined) return rejoin;
 
     const peers = await this.#survey({}, join.urls);

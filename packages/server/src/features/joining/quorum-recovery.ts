@@ -20,12 +20,13 @@ import {
   beginRecovery,
   type ForcedRecovery,
   type ForcedStartPorts,
-  fenceLater,
+  overruleFence,
   type RecoveryRequest,
   readRequest,
   readSurvivor,
   recordLocations,
   removeRequest,
+  resumePendingFences,
   type Survivor,
   stateOf,
   writeRequest,
@@ -53,8 +54,6 @@ export class QuorumRecovery {
   readonly #parts: RecoveryParts;
   #obeysFlag: boolean;
   #terms: RecoveryTerms | undefined;
-  /** The state of the surviving member, kept for a later retry if its witness could not be fenced. */
-  #unfenced: ForcedRecovery | undefined;
 
   constructor(parts: RecoveryParts) {
     this.#parts = parts;
@@ -66,7 +65,7 @@ export class QuorumRecovery {
     return { forceNewCluster: this.#obeysFlag || this.isRecovering, recovery: this.#terms };
   }
 
-  /** Checks a quorum recovery that a request file or a flag asks for, and cancels it unless it is safe. */
+  /** Checks a quorum recovery that a request file or a flag asks for, and cancels it unless it is safe. Rejects if a drill is not. */
   async decide(): Promise<void> {
     const { ports, options } = this.#parts;
     const { disk } = ports;
@@ -74,19 +73,22 @@ export class QuorumRecovery {
     const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
     if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
 
-    // Wait for the directory lock, because another process on this directory may be carrying out the recovery.
-    const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
-    try {
+    await this.#whileLocked(async () => {
       const request = await readRequest(disk, dataDir);
       // Set `isRecovering` before querying the peers. If two members recover at the same time, at least one of them then sees the
       // other.
       this.isRecovering = request !== undefined;
 
       const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
-      if (refusal !== undefined) await this.cancel(refusal);
-    } finally {
-      await lock.release();
-    }
+      if (refusal === undefined) return;
+
+      // Do not cancel a drill, because an ordinary start would run the copy as a member of the original cluster.
+      if (request?.isDrill === true)
+        throw new Error(
+          `cannot start the recovery drill: ${refusal}; to withdraw it, run etcdutl recover-quorum --cancel`,
+        );
+      await this.cancel(refusal);
+    });
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
   }
 
@@ -103,7 +105,7 @@ export class QuorumRecovery {
       if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
       else await this.cancel("it was requested during this start: stop the member first");
     }
-    if (this.#unfenced !== undefined) void fenceLater(ports, { recovery: this.#unfenced, lifetime: member.lifetime });
+    await resumePendingFences(ports, member);
 
     const path = flagMarkPath(options);
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
@@ -126,7 +128,19 @@ export class QuorumRecovery {
     this.isRecovering = false;
     this.#obeysFlag = false;
     this.#terms = undefined;
-    this.#unfenced = undefined;
+  }
+
+  /** Lets the member, which has not started, disregard the witness's current fence: an operator has chosen its history. */
+  overruleFence(): Promise<void> {
+    const { ports, options } = this.#parts;
+    return this.#whileLocked(() => overruleFence(ports, options));
+  }
+
+  /** Runs `work` once the data directory is free. Another process on this directory may be carrying out a recovery. */
+  async #whileLocked(work: () => Promise<void>): Promise<void> {
+    const { ports, options } = this.#parts;
+    const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
+    await work().finally(() => lock.release());
   }
 
   /** Returns the reason why the recovery request must be refused. If it is acceptable, sets the `RecoveryTerms` and returns undefined. */
@@ -141,13 +155,17 @@ export class QuorumRecovery {
       return undefined;
     }
 
+    const hasMoved = this.#hasMoved(survivor);
+    if (request.isDrill === true && !hasMoved)
+      return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
+
     const state = stateOf(survivor);
     if (request.state === undefined)
       await writeRequest(ports.disk, options.dataDir, { ...request, state, generation: formatId(id) });
     else if (request.state !== state) return `it was requested for ${request.state}, but this is ${state}`;
 
-    const recovery = { survivor, request, hasMoved: this.#hasMoved(survivor) };
-    return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery, id));
+    const recovery = { survivor, generationId: id, request, hasMoved };
+    return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery));
   }
 
   /**
@@ -165,7 +183,7 @@ export class QuorumRecovery {
     if (isRepeated && (await this.#isLeftOver(survivor)))
       return "--force-new-cluster is left over from the last start: remove the flag; to recover again, use etcdutl recover-quorum";
 
-    return this.#begin({ survivor, request: undefined, hasMoved }, ports.random.uint64() | 1n);
+    return this.#begin({ survivor, generationId: ports.random.uint64() | 1n, request: undefined, hasMoved });
   }
 
   /**
@@ -205,14 +223,13 @@ export class QuorumRecovery {
     return ahead && `member ${ahead.name} has writes that this one lacks: recover from it, or use --accept-data-loss`;
   }
 
-  async #begin(recovery: ForcedRecovery, id: bigint): Promise<string | undefined> {
+  async #begin(recovery: ForcedRecovery): Promise<string | undefined> {
     const clearance = await beginRecovery(this.#parts.ports, recovery);
     if ("refusal" in clearance) return clearance.refusal;
 
-    const { loss, isFenceDue } = clearance;
+    const { loss } = clearance;
     const keepsWholeLog = recovery.request !== undefined || loss === "none";
-    this.#terms = { id, loss, keepsWholeLog };
-    this.#unfenced = isFenceDue ? recovery : undefined;
+    this.#terms = { id: recovery.generationId, loss, keepsWholeLog };
     return undefined;
   }
 

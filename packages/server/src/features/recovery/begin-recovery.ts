@@ -2,90 +2,99 @@
  * Runs the last step of a quorum recovery before the log is changed: consults the witness and the backup again, and fences the
  * witness.
  *
- * Invariant: a generation is recorded as lossless only if no witness can let another member commit afterwards.
+ * Invariants: a generation is recorded as lossless only if no witness can let another member commit afterwards. Except in a drill,
+ * the log is changed only after the witness was fenced, or the pending fence was stored.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts, signOfLifeMs, withWitness } from "./consult-witness.ts";
-import { type ForcedRecovery, findRunningMembers, isDrill } from "./drill.ts";
+import {
+  consultWitness,
+  type RecoveryPorts,
+  signOfLifeMs,
+  targetOf,
+  type WitnessFinding,
+  type WitnessTarget,
+  withWitness,
+} from "./consult-witness.ts";
+import { looksLikeDrill } from "./drill.ts";
+import { storePendingFence } from "./pending-fence.ts";
 import { lossLevels, planRecovery } from "./plan-recovery.ts";
+import type { RecoveryRequest } from "./recovery-files.ts";
+import type { Survivor } from "./survivor.ts";
 
 /** The I/O interfaces of a starting member that a recovery uses. */
 export interface ForcedStartPorts extends RecoveryPorts {
   readonly backup?: { readonly store: ObjectStore; readonly url?: string } | undefined;
 }
 
-/** The possible data loss that the new generation records, or the reason why the recovery is refused. */
-export type Clearance =
-  | { readonly loss: Generation["loss"]; readonly isFenceDue: boolean }
-  | { readonly refusal: string };
+/** A quorum recovery that a starting member is about to carry out. */
+export interface ForcedRecovery {
+  readonly survivor: Survivor;
+  /** The ID of the generation that it begins. */
+  readonly generationId: bigint;
+  /** The request to carry out; undefined for `--force-new-cluster`. */
+  readonly request: RecoveryRequest | undefined;
+  /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
+  readonly hasMoved: boolean;
+}
 
-/** Logs the plan of the recovery and, unless it is refused, fences the witness if that is reachable and this is not a drill. */
+/** The possible data loss that the new generation records, or the reason why the recovery is refused. */
+export type Clearance = { readonly loss: Generation["loss"] } | { readonly refusal: string };
+
+/** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, log } = ports;
-  const { survivor, request, hasMoved } = recovery;
+  const { survivor, generationId, request, hasMoved } = recovery;
   const acceptsLoss = request?.acceptsLoss === true;
+  const mayBeDrill = request === undefined && hasMoved;
 
-  if (survivor.witness !== undefined) log.info("consulting the witness before the quorum recovery");
-  const running = await findRunningMembers(ports, recovery);
+  const target = request?.isDrill === true ? undefined : targetOf(survivor);
+  if (target !== undefined) log.info("consulting the witness before the quorum recovery");
   const [backup, witness] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),
-    running instanceof Error ? running : consultWitness(ports, { survivor, holderToken: request?.holderToken }),
+    target && consultWitness(ports, target, { hasMoved, stoppedTokens: request?.stoppedTokens }),
   ]);
-  const evidence = witness instanceof Error ? undefined : witness;
-  const sparesWitness = evidence !== undefined && running instanceof Set && isDrill(survivor, { evidence, running });
+  const activity = witness instanceof Error ? undefined : witness;
+  const isDrill = request?.isDrill === true || (mayBeDrill && activity !== undefined && looksLikeDrill(activity));
 
-  // A drill at another address becomes a separate cluster, so a running holder or an earlier recovery is no reason to refuse it.
-  const findings = { witness, backup, isDrill: sparesWitness, acceptsLoss: acceptsLoss || (sparesWitness && hasMoved) };
-  const plan = planRecovery(survivor, findings);
+  const plan = planRecovery(survivor, { witness, backup, isDrill, acceptsLoss });
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
+  if (isDrill) return { loss: "unknown" };
+
   const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
   if (isWorse && !acceptsLoss)
     return {
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
 
-  const mayFence = evidence !== undefined && !sparesWitness;
-  const fenced = mayFence ? await withWitness(ports, survivor, (access) => access.fence(evidence)) : undefined;
+  const fenced = target && witness && (await fence(ports, { target, witness }));
   if (fenced === false) return { refusal: "another member is using the witness" };
-  if (fenced instanceof Error && (request?.loss === "none" || evidence?.isHolderRunning === true))
-    return { refusal: `cannot fence the witness: ${fenced.message}` };
-  if (fenced instanceof Error) log.warn("cannot fence the witness; will retry", { error: fenced.message });
-  // Wait for the member that holds the witness, which stops when its next check finds the fence.
-  if (fenced === true && evidence?.isHolderRunning === true) await waitMs(clock, signOfLifeMs);
+  if (target !== undefined && fenced instanceof Error) {
+    const isNeededNow = activity !== undefined && (request?.loss === "none" || activity.mayBeServing);
+    if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
+    await storePendingFence(ports.disk, { target, generationId, mayBeDrill });
+  }
 
-  const isFenceDue = witness instanceof Error || fenced instanceof Error;
-  if (acceptsLoss) return { loss: "accepted", isFenceDue };
-  if (plan.loss !== "none" || isFenceDue) return { loss: "unknown", isFenceDue };
+  if (acceptsLoss) return { loss: "accepted" };
+  if (plan.loss !== "none" || fenced instanceof Error) return { loss: "unknown" };
 
   assert(survivor.witness === undefined || fenced === true, "a recovery without loss has fenced its witness");
-  return { loss: "none", isFenceDue };
+  return { loss: "none" };
 }
 
-/** Keeps trying to fence a witness that was unreachable, until that succeeds, it shows a drill or a rival recovery, or the member stops. */
-export async function fenceLater(
+/** Fences the record that was consulted. Returns false if it has changed since, and the error if the store has failed. */
+async function fence(
   ports: RecoveryPorts,
-  { recovery, lifetime }: { readonly recovery: ForcedRecovery; readonly lifetime: { readonly isOver: boolean } },
-): Promise<void> {
-  while (!lifetime.isOver && !(await tryFence(ports, recovery))) await waitMs(ports.clock, signOfLifeMs);
-}
+  { target, witness }: { readonly target: WitnessTarget; readonly witness: WitnessFinding },
+): Promise<boolean | Error> {
+  if (witness instanceof Error) return witness;
+  const fenced = await withWitness(ports, target, (access) => access.fence(witness));
 
-/** Returns whether the witness needs no further attempt. */
-async function tryFence(ports: RecoveryPorts, recovery: ForcedRecovery): Promise<boolean> {
-  const running = await findRunningMembers(ports, recovery);
-  if (running === undefined || running instanceof Error) return false;
-
-  const isDone = await withWitness(ports, recovery.survivor, async (witness) => {
-    const evidence = await witness.consult();
-    return (
-      isDrill(recovery.survivor, { evidence, running }) ||
-      evidence.rivalId !== undefined ||
-      (await witness.fence(evidence))
-    );
-  });
-  return isDone === true;
+  // Wait until the running members have found the fence. Even a minority may be serving, with members that cannot reach the witness.
+  if (fenced === true && witness.running.length > 0) await waitMs(ports.clock, signOfLifeMs);
+  return fenced;
 }

@@ -1,11 +1,14 @@
 /**
- * Queries the surviving member's witness to find out whether another member has continued alone, and whether that member is still
- * running.
+ * Queries the surviving member's witness to find out whether the cluster has continued without the survivor, and whether it may
+ * still be serving.
  */
 
+import { isFenced } from "@etcd-ts/raft";
 import { AssertionError } from "../../lib/assert.ts";
+import { equalBytes } from "../../lib/bytes.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
@@ -18,51 +21,147 @@ export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "ran
   readonly witness?: WitnessOptions | undefined;
 }
 
+/** A survivor's witness, and what the survivor knew of its cluster before the recovery. */
+export interface WitnessTarget {
+  readonly witnessId: bigint;
+  readonly url: string;
+  /** The witness epoch at the end of the survivor's log. */
+  readonly epoch: number;
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly voterIds: readonly bigint[];
+  /** The folder `member` of the data directory. */
+  readonly memberDir: string;
+  /** The file with the survivor's tokens for this witness, if it is not the usual one. */
+  readonly tokenPath?: string;
+}
+
+/** The members' witness tokens, by hexadecimal member ID. A member's token changes for as long as it runs. */
+export type Tokens = Readonly<Record<string, string>>;
+
+/** The evidence from a witness, with the members that use it. */
+export interface WitnessActivity extends WitnessEvidence {
+  /** The IDs of the members that are running. The survivor's own ID stands for the original of its data directory. */
+  readonly running: readonly bigint[];
+  /** Whether the running members may be committing without the survivor. */
+  readonly mayBeServing: boolean;
+  /** The tokens of the stopped members. Undefined unless they were watched for `signOfLifeMs`. */
+  readonly stoppedTokens: Tokens | undefined;
+}
+
 /** The evidence from a witness, or the error that prevented reading it. */
-export type WitnessFinding = (WitnessEvidence & { readonly isHolderRunning: boolean }) | Error;
+export type WitnessFinding = WitnessActivity | Error;
+
+/** The facts about a survivor that decide how long its witness is watched. */
+export interface Consultation {
+  /** Whether the survivor starts at a new address, so that its original may be running elsewhere. */
+  readonly hasMoved?: boolean;
+  /** The `stoppedTokens` of an earlier consultation. They replace the wait: every other token counts as that of a running member. */
+  readonly stoppedTokens?: Tokens | undefined;
+}
+
+/** Returns the survivor's witness, or undefined if it has none. */
+export function targetOf(survivor: Survivor): WitnessTarget | undefined {
+  const { witness, clusterId, memberId, membership, commit } = survivor;
+  if (witness === undefined) return undefined;
+
+  return {
+    witnessId: witness.id,
+    url: witness.url,
+    // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed entries without
+    // the survivor.
+    epoch: witness.epoch || commit,
+    clusterId,
+    memberId,
+    voterIds: membership.voters.map(({ id }) => id),
+    memberDir: memberPaths(survivor).member,
+  };
+}
 
 /**
- * Returns the evidence in the witness, or undefined if there is no witness. If another member holds the witness, waits for up to
- * `signOfLifeMs` to see whether that member renews its token. It does not wait if `holderToken` gives that
- * member's token from an earlier call.
+ * Returns the evidence in a witness. If the cluster could be serving without the survivor, watches the members' tokens for up to
+ * `signOfLifeMs` to see whether it is.
  */
 export function consultWitness(
   ports: RecoveryPorts,
-  { survivor, holderToken }: { readonly survivor: Survivor; readonly holderToken?: string | undefined },
-): Promise<WitnessFinding | undefined> {
-  return withWitness(ports, survivor, async (witness) => {
-    let evidence = await witness.consult();
-    const token = holderToken ?? evidence.holder?.token;
+  target: WitnessTarget,
+  { hasMoved = false, stoppedTokens }: Consultation = {},
+): Promise<WitnessFinding> {
+  const { clock } = ports;
+  const { memberId, voterIds } = target;
 
-    const endMs = ports.clock.nowMs() + (holderToken === undefined ? signOfLifeMs : 0);
-    while (token !== undefined && evidence.holder?.token === token && ports.clock.nowMs() < endMs) {
-      await waitMs(ports.clock, pollMs);
-      evidence = await witness.consult();
+  return withWitness(ports, target, async (witness) => {
+    const first = await witness.consult();
+    const others = voterIds.filter((id) => id !== memberId);
+    if (!hasMoved && !first.isCopy && first.holderId === undefined && !isMajority(others, target))
+      return { ...first, running: [], mayBeServing: false, stoppedTokens: undefined };
+
+    const ids = [...new Set([...voterIds, memberId, first.holderId ?? memberId])];
+    const before = stoppedTokens ?? (await readTokens(witness, ids));
+    const endMs = clock.nowMs() + (stoppedTokens === undefined ? signOfLifeMs : 0);
+
+    for (; ; await waitMs(clock, pollMs)) {
+      const isLast = clock.nowMs() >= endMs;
+      const tokens = await readTokens(witness, ids);
+      const evidence = await witness.consult();
+
+      const isStopped = (key: string) => tokens[key] === before[key];
+      const renewing = ids.filter((id) => !isStopped(formatId(id)));
+      const running = runningMembers(target, { first, evidence, renewing });
+      const activity = { ...evidence, running, mayBeServing: mayServe(target, { evidence, running }) };
+      if (activity.mayBeServing) return { ...activity, stoppedTokens: undefined };
+
+      const stopped = Object.entries(tokens).filter(([key]) => isStopped(key));
+      if (isLast) return { ...activity, stoppedTokens: Object.fromEntries(stopped) };
     }
-    return { ...evidence, isHolderRunning: evidence.holder !== undefined && evidence.holder.token !== token };
   });
 }
 
-/** Runs `use` on the survivor's witness. Returns the error if the store fails, and undefined if there is no witness. */
+/** Runs `use` on a survivor's witness. Returns the error if the store fails. */
 export async function withWitness<Result>(
   { witness: access, disk, random }: RecoveryPorts,
-  survivor: Survivor,
+  { url, witnessId, clusterId, memberId, memberDir, tokenPath, epoch }: WitnessTarget,
   use: (witness: WitnessFence) => Promise<Result>,
-): Promise<Result | Error | undefined> {
-  const { witness, memberId, clusterId } = survivor;
-  if (witness === undefined) return undefined;
+): Promise<Result | Error> {
   if (access === undefined) return new Error("this process has no access to stores");
 
-  // While the witness is idle, only a witness epoch that begins after the survivor's commit index can have committed entries without
-  // the survivor.
-  const epoch = witness.epoch || survivor.commit;
-  const memberDir = memberPaths(survivor).member;
   try {
-    const store = await access.open(witness.url);
-    const place = { store, random, witnessId: witness.id, clusterId, memberId };
-    return await use(new WitnessFence(place, { disk, memberDir, epoch })).finally(() => store.close());
+    const store = await access.open(url);
+    const place = { store, random, witnessId, clusterId, memberId };
+    return await use(new WitnessFence(place, { disk, memberDir, tokenPath, epoch })).finally(() => store.close());
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     return error as Error;
   }
+}
+
+async function readTokens(witness: WitnessFence, ids: readonly bigint[]): Promise<Tokens> {
+  return Object.fromEntries(await Promise.all(ids.map(async (id) => [formatId(id), await witness.tokenOf(id)])));
+}
+
+/** Returns the members that have renewed their token, or have written the record between `first` and `evidence`. */
+function runningMembers(
+  { memberId }: WitnessTarget,
+  { first, evidence, renewing }: { first: WitnessEvidence; evidence: WitnessEvidence; renewing: readonly bigint[] },
+): bigint[] {
+  const { payload, record, isCopy } = evidence;
+  const writers = equalBytes(payload, first.payload) || isFenced(record) ? [] : [record.writer];
+
+  // Unless the data is a copy, a write in the survivor's name is a late one of its own last run.
+  return [...new Set([...renewing, ...writers])].filter((id) => id !== memberId || isCopy);
+}
+
+function mayServe(
+  target: WitnessTarget,
+  { evidence: { holderId, isCopy }, running }: { evidence: WitnessEvidence; running: readonly bigint[] },
+): boolean {
+  if (isMajority(running, target) || running.includes(target.memberId)) return true;
+  if (holderId !== undefined) return running.includes(holderId);
+
+  // The original of a copy may be running without access to the witness, and complete the others' quorum.
+  return isCopy && running.length > 0;
+}
+
+function isMajority(ids: readonly bigint[], { voterIds }: WitnessTarget): boolean {
+  return 2 * ids.length > voterIds.length;
 }

@@ -1,5 +1,6 @@
-export { beginRecovery, type ForcedStartPorts, fenceLater } from "./begin-recovery.ts";
-export type { ForcedRecovery } from "./drill.ts";
+export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
+export { overruleFence } from "./overrule-fence.ts";
+export { resumePendingFences } from "./pending-fence.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export { type RecoveryRequest, readRequest, recordLocations, removeRequest, writeRequest } from "./recovery-files.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";

@@ -5,7 +5,7 @@
  */
 import { formatId } from "../../state/membership/index.ts";
 import type { BackupFinding } from "./consult-backup.ts";
-import type { WitnessFinding } from "./consult-witness.ts";
+import type { WitnessActivity, WitnessFinding } from "./consult-witness.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
@@ -37,8 +37,8 @@ export interface Findings {
   readonly witness: WitnessFinding | undefined;
   readonly backup: BackupFinding | undefined;
   readonly acceptsLoss: boolean;
-  /** Whether the recovery is a drill, which leaves the witness alone. Only the start can tell, so `etcdutl` leaves it undefined. */
-  readonly isDrill?: boolean;
+  /** Whether the recovery is a drill, which leaves the witness to the original cluster. */
+  readonly isDrill: boolean;
 }
 
 /** Returns the text that identifies a survivor's state, in a request and in messages. */
@@ -64,18 +64,19 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   ];
   if (survivor.isQuarantined)
     lines.push("This member waits for an operator, so its cluster may have gone on with another history.");
-  else if (loss === "possible" && survivor.isInEveryMajority && findings.witness === undefined)
+  else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
-  if (findings.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings.witness, findings)}`);
+  if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
   return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
 }
 
-function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan["loss"] {
+function lossOf(survivor: Survivor, { witness, backup, isDrill }: Findings): RecoveryPlan["loss"] {
   if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
+  if (isDrill) return "possible";
   if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
   // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a witness epoch
@@ -84,40 +85,41 @@ function lossOf(survivor: Survivor, { witness, backup }: Findings): RecoveryPlan
   return areVotersInForce ? "none" : "possible";
 }
 
-function refusalOf(survivor: Survivor, { witness, acceptsLoss }: Findings): string | undefined {
+function refusalOf(survivor: Survivor, { witness, acceptsLoss, isDrill }: Findings): string | undefined {
   if (survivor.membership.isRemoved(survivor.memberId))
     return "this member was removed from its cluster: recover from another one";
-  if (acceptsLoss || witness === undefined || witness instanceof Error) return undefined;
+  if (acceptsLoss || isDrill || witness === undefined || witness instanceof Error) return undefined;
 
   const override = "etcdutl recover-quorum --accept-data-loss";
-  const other = nameOf(survivor, witness.record.writer);
   if (witness.rivalId !== undefined)
     return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`;
-  if (witness.isHolderRunning && witness.isCopy)
-    return `member ${other} is running and holds the witness, and this data is an outdated copy: repair the link to it, or start a separate cluster for a drill with ${override}`;
-  if (witness.isHolderRunning)
-    return `member ${other} is running and holds the witness: repair the link to it, or discard its writes with ${override}`;
-  return undefined;
+  if (!witness.mayBeServing) return undefined;
+
+  const running = describeRunning(survivor, witness);
+  if (witness.isCopy)
+    return `${running}, and this data is an outdated copy: for a drill, use etcdutl recover-quorum --drill; to stop that cluster and discard its writes, use ${override}`;
+  return `${running}: repair the link and start this member as usual; to stop that cluster and discard its writes, use ${override}`;
 }
 
-function describeWitness(survivor: Survivor, witness: WitnessFinding, { isDrill }: Findings): string {
+function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): string {
+  if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
-    return `cannot be read (${witness.message}). Make sure that no other member is running alone.`;
-
-  const other = `member ${nameOf(survivor, witness.record.writer)}`;
-  const fate = describeFate(witness.isCopy, isDrill);
+    return `cannot be read (${witness.message}). Make sure that no other member is running. It is fenced when it returns.`;
   if (witness.rivalId !== undefined) return `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}.`;
-  if (witness.holder === undefined) return `no other member holds it. ${fate}`;
-  return `${other} went on without this data, and ${witness.isHolderRunning ? "is running" : "has stopped using the witness"}. ${fate}`;
+
+  const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
+  const fate = `${copy} The recovery fences and drops the witness`;
+  if (witness.mayBeServing) return `${describeRunning(survivor, witness)}.${fate}, which STOPS that cluster.`;
+  if (witness.holderId === undefined) return `no other member holds it.${fate}.`;
+  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness.${fate}.`;
 }
 
-function describeFate(isCopy: boolean, isDrill: boolean | undefined): string {
-  const fence = "The recovery fences and drops the witness";
-  if (!isCopy) return `${fence}.`;
+function describeRunning(survivor: Survivor, { running, holderId }: WitnessActivity): string {
+  if (holderId !== undefined && running.includes(holderId))
+    return `member ${nameOf(survivor, holderId)} is running and holds the witness`;
 
-  const copy = "This data directory is an outdated copy.";
-  if (isDrill === undefined) return `${copy} ${fence}, unless its start finds the original cluster running.`;
-  return isDrill ? `${copy} The original cluster is running, and keeps the witness.` : `${copy} ${fence}.`;
+  const names = running.map((id) => nameOf(survivor, id)).sort();
+  return names.length === 1 ? `member ${names[0]} is running` : `members ${names.join(", ")} are running`;
 }
 
 function describeBackup({ index, commit }: Survivor, backup: BackupFinding | undefined): string {

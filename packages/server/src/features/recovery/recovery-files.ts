@@ -7,6 +7,7 @@
  */
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import type { Tokens } from "./consult-witness.ts";
 import { lossLevels, type RecoveryPlan } from "./plan-recovery.ts";
 
 /** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
@@ -21,8 +22,10 @@ export interface RecoveryRequest {
   /** The level of possible data loss that was reported to the operator; undefined if there was no report. */
   readonly loss?: RecoveryPlan["loss"] | undefined;
   readonly acceptsLoss?: boolean;
-  /** The last token of the member that holds the witness, if that member had stopped renewing its token. */
-  readonly holderToken?: string | undefined;
+  /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
+  readonly isDrill?: boolean;
+  /** The witness tokens of the members that were found stopped, if they were watched. */
+  readonly stoppedTokens?: Tokens | undefined;
 }
 
 /** The places outside the data directory that a member writes to. */
@@ -45,7 +48,8 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     generation: textOf(fields["generation"]),
     loss: lossLevels.find((level) => level === fields["loss"]),
     acceptsLoss: fields["acceptsLoss"] === true,
-    holderToken: textOf(fields["holderToken"]),
+    isDrill: fields["isDrill"] === true,
+    stoppedTokens: tokensOf(fields["stoppedTokens"]),
   };
 }
 
@@ -93,7 +97,8 @@ export async function recordLocations(disk: Disk, dataDir: string, { walDir, bac
   await replaceTextFile(disk, { path: locationsPath(dataDir), text: `${JSON.stringify({ walDir, backupUrl })}\n` });
 }
 
-function objectIn(text: string): Record<string, unknown> | undefined {
+/** Returns the fields of the JSON object in a file's text, or undefined if it is malformed. */
+export function objectIn(text: string): Record<string, unknown> | undefined {
   try {
     return text.startsWith("{") ? (JSON.parse(text) as Record<string, unknown>) : undefined;
   } catch {
@@ -103,6 +108,11 @@ function objectIn(text: string): Record<string, unknown> | undefined {
 
 function textOf(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
+}
+
+function tokensOf(value: unknown): Tokens | undefined {
+  if (typeof value !== "object" || value === null) return undefined;
+  return Object.fromEntries(Object.entries(value).filter(([, token]) => typeof token === "string"));
 }
 
 function requestPath(dataDir: string): string {

@@ -4,7 +4,7 @@ import type { ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
+import { consultWitness, type RecoveryPorts, targetOf } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
@@ -27,6 +27,8 @@ export interface RecoveryOptions extends Locations {
   readonly dataDir: string;
   readonly once?: string | undefined;
   readonly acceptsLoss?: boolean;
+  /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
+  readonly isDrill?: boolean;
   readonly isDryRun?: boolean;
 }
 
@@ -59,33 +61,40 @@ type Prepared = RecoveryResult & { readonly request?: RecoveryRequest };
 
 async function prepare(ports: RequestPorts, options: RecoveryOptions): Promise<Prepared> {
   const { disk } = ports;
-  const { dataDir, acceptsLoss = false } = options;
+  const { dataDir, acceptsLoss = false, isDrill = false } = options;
   const paths = memberPaths({ dataDir, walDir: undefined });
   if ((await disk.stat(paths.store)) === undefined) return { outcome: "noData", lines: [] };
 
+  // The WAL directory that a drill's copy has recorded is that of its original.
   const known = await readLocations(disk, dataDir);
-  const walDir = options.walDir ?? ((await Wal.exists(disk, paths.wal)) ? undefined : known.walDir);
+  const walDir = options.walDir ?? (isDrill || (await Wal.exists(disk, paths.wal)) ? undefined : known.walDir);
   const survivor = await readSurvivor(ports, { dataDir, walDir });
   if (survivor?.index === 0) return { outcome: "noData", lines: [] };
   if (survivor !== undefined)
-    return assess(ports, { survivor, acceptsLoss, backupUrl: options.backupUrl ?? known.backupUrl });
+    return assess(ports, { survivor, acceptsLoss, isDrill, backupUrl: options.backupUrl ?? known.backupUrl });
 
   if (options.walDir !== undefined) throw new Error(`${options.walDir} holds no WAL: check --wal-dir`);
   const lines = ["Loses: any write that this member lacks. Its WAL was not found: add --wal-dir for a full report."];
-  return { outcome: "planned", lines, request: { acceptsLoss } };
+  return { outcome: "planned", lines, request: { acceptsLoss, isDrill } };
 }
 
-async function assess(
-  ports: RequestPorts,
-  { survivor, acceptsLoss, backupUrl }: { survivor: Survivor; acceptsLoss: boolean; backupUrl: string | undefined },
-): Promise<Prepared> {
+/** The member to recover from, and the operator's choices. */
+interface Intent {
+  readonly survivor: Survivor;
+  readonly acceptsLoss: boolean;
+  readonly isDrill: boolean;
+  readonly backupUrl: string | undefined;
+}
+
+async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, backupUrl }: Intent): Promise<Prepared> {
+  const target = isDrill ? undefined : targetOf(survivor);
   const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
   const [backup, witness] = await Promise.all([
     consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
-    consultWitness(ports, { survivor }),
+    target && consultWitness(ports, target),
   ]);
 
-  const plan = planRecovery(survivor, { witness, backup, acceptsLoss });
+  const plan = planRecovery(survivor, { witness, backup, acceptsLoss, isDrill });
   if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
 
   const request = {
@@ -93,7 +102,8 @@ async function assess(
     generation: formatId(ports.random.uint64() | 1n),
     loss: plan.loss,
     acceptsLoss,
-    holderToken: witness instanceof Error || witness?.isHolderRunning ? undefined : witness?.holder?.token,
+    isDrill,
+    stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
   };
   return { outcome: "planned", plan, lines: plan.lines, request };
 }

@@ -3,7 +3,7 @@
  * returns empty or reverted would elect an outdated member.
  *
  * Invariants: a holder that finds its own data outdated takes no part in elections. A candidate does not count the vote of a holder
- * whose log ends before the witness's epoch. A holder stops when it finds that a recovery has fenced the witness.
+ * whose log ends before the witness's epoch.
  */
 import { decodeWitnessRecord, isFenced, type Message, MessageType, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError } from "../../lib/assert.ts";
@@ -56,7 +56,6 @@ export class HolderGuard {
     this.#link = link;
     this.#monitor = monitor;
     this.#defersUntilMs = member.ports.clock.nowMs() + deferenceTimeouts * member.options.electionMs;
-    link.admits = (message) => this.#admits(message);
   }
 
   /** Why this member keeps the cluster from electing a leader; empty if it does not. */
@@ -85,7 +84,7 @@ export class HolderGuard {
    * Returns whether a peer's message may be passed to the Raft core. Dropping one is safe, because a candidate repeats an election
    * whose messages were lost.
    */
-  #admits({ type, from, index, reject }: Message): boolean {
+  admits({ type, from, index, reject }: Message): boolean {
     const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
     if (!isVote && type !== MessageType.vote && type !== MessageType.preVote) return true;
     if (this.#standing === "unread" || this.#standing === "outdated") return false;
@@ -98,10 +97,7 @@ export class HolderGuard {
     return false;
   }
 
-  /**
-   * Reads the witness record if this member or another voter may have outdated data. Also stops this member if it holds the
-   * witness and a quorum recovery has fenced the witness.
-   */
+  /** Reads the witness record if this member or another voter may have outdated data. */
   tick(): void {
     const { leaderId, ports } = this.#member;
     const monitor = this.#monitor();
@@ -113,8 +109,6 @@ export class HolderGuard {
     if (monitor === undefined) return;
 
     const isHolding = this.#link.role === "holding";
-    if (isHolding && monitor.record !== undefined && isFenced(monitor.record)) return this.#stopFenced(monitor.record);
-
     const isUnsettled = this.#standing === "outdated" || (this.#standing !== "current" && leaderId === 0n);
     // A holder also rereads the witness if the monitor reports a problem. That is the only way for a virtual machine that was reverted
     // together with its memory to detect that it is outdated.
@@ -181,17 +175,6 @@ export class HolderGuard {
     const { epoch } = this.#link;
     if (record.writer !== id || epoch === 0) return false;
     return record.epoch > epoch || (record.epoch === epoch && record.isHeld);
-  }
-
-  #stopFenced({ writer }: WitnessRecord): void {
-    this.#member.events.superseded.emit({
-      code: "fenced",
-      reason:
-        `a quorum recovery on member ${this.#nameOf(writer)} has fenced the witness, with which this member was committing; ` +
-        "to keep this member's history instead, stop both, and run etcdutl recover-quorum --accept-data-loss here",
-      loses: "the writes that the recovered member lacks, which are set aside in this data directory",
-      mayKeepData: false,
-    });
   }
 
   #report(cause: string): void {

@@ -6,12 +6,14 @@ import { assert } from "../../lib/assert.ts";
 import type { Disk } from "../../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { probeStore } from "./probe-store.ts";
-import { isOutdatedCopy } from "./witness-fence.ts";
+import { isFence, isOutdatedCopy } from "./witness-fence.ts";
 import { WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { type RecordStep, WitnessRecord } from "./witness-record.ts";
 
 /** Checks and updates a witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
 export class WitnessClient {
+  /** The last fence that this client has read, even if the call failed afterwards. */
+  fence: Uint8Array | undefined;
   readonly #place: WitnessPlace;
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
@@ -44,7 +46,7 @@ export class WitnessClient {
 
   /** Returns the record's payload, and whether the member's token shows that its data is a copy. Writes nothing. */
   async inspect(): Promise<{ payload: Uint8Array; isCopy: boolean }> {
-    const [payload, isCopy] = await Promise.all([this.#record.read(), isOutdatedCopy(this.#guard)]);
+    const [payload, isCopy] = await Promise.all([this.#read(), isOutdatedCopy(this.#guard)]);
     return { payload, isCopy };
   }
 
@@ -52,14 +54,23 @@ export class WitnessClient {
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
     assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
-    return await this.#record.update(step);
+    return this.#noteFence(await this.#record.update(step));
+  }
+
+  async #read(): Promise<Uint8Array> {
+    return this.#noteFence(await this.#record.read());
+  }
+
+  #noteFence(payload: Uint8Array): Uint8Array {
+    if (isFence(payload)) this.fence = payload;
+    return payload;
   }
 
   async #check(onRehearsed: () => void): Promise<Uint8Array> {
     if (this.#probe instanceof WitnessError) throw this.#probe;
     // Read the record first, then renew the token, then probe. That way nothing is written to a folder that is not mounted, and a
     // cloned member does not disturb the original member's probe.
-    const payload = await this.#record.read();
+    const payload = await this.#read();
     await this.#guard.renew();
     onRehearsed();
 

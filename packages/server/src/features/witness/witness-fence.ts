@@ -1,6 +1,9 @@
 /**
  * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then fence the
- * witness.
+ * witness. A data directory remembers two fences:
+ *
+ *   member/witness-fence              the last one that it has tried to write
+ *   member/witness-fence-overruled    the last one that an operator has overruled on it
  *
  * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence takes it for
  * its own.
@@ -13,8 +16,10 @@ import {
   type WitnessRecord as State,
 } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
+import type { Member } from "../../member/index.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
-import { CloneGuard } from "./clone-guard.ts";
+import { formatId } from "../../state/membership/index.ts";
+import { CloneGuard, tokenPathIn } from "./clone-guard.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
@@ -26,13 +31,24 @@ export interface WitnessEvidence {
   readonly isCopy: boolean;
   /** Whether entries may have been committed without a majority of the survivor's voters, and without the survivor. */
   readonly mayLackCommits: boolean;
-  /** The member that may be committing without the survivor. Its token changes for as long as it runs. */
-  readonly holder: { readonly id: bigint; readonly token: string } | undefined;
+  /** The ID of the member that may be committing without the survivor. */
+  readonly holderId: bigint | undefined;
   /**
    * The ID of the member whose quorum recovery has already fenced the witness, unless that recovery ran on this data directory. It
    * is the survivor's own ID if the recovery ran on another copy of its data.
    */
   readonly rivalId: bigint | undefined;
+}
+
+/** The data directory of the member that consults a witness. */
+interface SurvivorFiles {
+  readonly disk: Disk;
+  /** The folder `member` of the data directory. */
+  readonly memberDir: string;
+  /** The file with the member's tokens for this witness, if it is not the usual one. */
+  readonly tokenPath?: string | undefined;
+  /** The witness epoch at the end of the member's Raft log. */
+  readonly epoch: number;
 }
 
 /** A stopped member's access to its witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
@@ -42,17 +58,15 @@ export class WitnessFence {
   readonly #guard: CloneGuard;
   readonly #survivor: { readonly from: bigint; readonly epoch: number };
   readonly #disk: Disk;
-  /** The file with the last fence that this data directory has tried to write. */
-  readonly #fencePath: string;
+  readonly #paths: ReturnType<typeof fencePathsIn>;
 
-  /** `memberDir` is the folder `member` of the data directory. `epoch` is the witness epoch at the end of the member's Raft log. */
-  constructor(place: WitnessPlace, { disk, memberDir, epoch }: { disk: Disk; memberDir: string; epoch: number }) {
+  constructor(place: WitnessPlace, { disk, memberDir, tokenPath = tokenPathIn(memberDir), epoch }: SurvivorFiles) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
-    this.#guard = new CloneGuard(place, { disk, path: `${memberDir}/witness-token` });
+    this.#guard = new CloneGuard(place, { disk, path: tokenPath });
     this.#survivor = { from: place.memberId, epoch };
     this.#disk = disk;
-    this.#fencePath = `${memberDir}/witness-fence`;
+    this.#paths = fencePathsIn(memberDir);
   }
 
   /** Reads the record and the tokens. Writes nothing. */
@@ -63,14 +77,12 @@ export class WitnessFence {
 
     const isCopy = await isOutdatedCopy(this.#guard);
     const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
-    const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holder: undefined, rivalId: undefined };
+    const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holderId: undefined, rivalId: undefined };
     if (isFenced(record)) {
-      const isOwn = (await readTextFile(this.#disk, this.#fencePath)) === fenceText(payload);
+      const isOwn = (await readTextFile(this.#disk, this.#paths.own)) === fenceText(payload);
       return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer };
     }
-    if (!mayLack) return evidence;
-
-    return { ...evidence, holder: { id: record.writer, token: await this.tokenOf(record.writer) } };
+    return mayLack ? { ...evidence, holderId: record.writer } : evidence;
   }
 
   /** Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written none. */
@@ -86,13 +98,48 @@ export class WitnessFence {
     const { memberId, random } = this.#place;
     const fenced = fenceWitness(record, { from: memberId, mayLack, nonce: random.below(2 ** 32) });
     // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs --accept-data-loss.
-    await replaceTextFile(this.#disk, { path: this.#fencePath, text: fenceText(fenced) }).catch((error: Error) => {
+    await replaceTextFile(this.#disk, { path: this.#paths.own, text: fenceText(fenced) }).catch((error: Error) => {
       if (!(error instanceof DiskError)) throw error;
     });
 
     const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
     return equalBytes(stored, fenced);
   }
+
+  /** Makes this data directory disregard the current fence. Returns false if the witness is not fenced. */
+  async overrule(): Promise<boolean> {
+    const payload = await this.#record.read();
+    if (!isFence(payload)) return false;
+
+    await replaceTextFile(this.#disk, { path: this.#paths.overruled, text: fenceText(payload) });
+    return true;
+  }
+}
+
+/** Returns whether the payload of a witness record is a fence. */
+export function isFence(payload: Uint8Array): boolean {
+  const record = decodeWitnessRecord(payload);
+  return record !== undefined && isFenced(record);
+}
+
+/**
+ * Returns a test for the fences that do not stop the member in `memberDir`: an overruled one, and its own. After its own, the member
+ * has either dropped the witness, or canceled the recovery.
+ */
+export async function readDisregardedFences(disk: Disk, memberDir: string): Promise<(fence: Uint8Array) => boolean> {
+  const { own, overruled } = fencePathsIn(memberDir);
+  const texts = [await readTextFile(disk, own), await readTextFile(disk, overruled)];
+  return (fence) => texts.includes(fenceText(fence));
+}
+
+/** Returns the name of the member whose quorum recovery has written a fence, for the messages of `member`. */
+export function survivorName({ memberId, membership }: Member, { writer }: State): string {
+  if (writer === memberId) return "a copy of this member's data";
+  return `member ${membership.member(writer)?.name || formatId(writer)}`;
+}
+
+function fencePathsIn(memberDir: string) {
+  return { own: `${memberDir}/witness-fence`, overruled: `${memberDir}/witness-fence-overruled` };
 }
 
 function fenceText(payload: Uint8Array): string {

@@ -9,8 +9,10 @@ import { type Member, memberPaths, type WitnessLink } from "../../member/index.t
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { checkedStep } from "./checked-step.ts";
+import { tokenPathIn } from "./clone-guard.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
+import { readDisregardedFences, survivorName } from "./witness-fence.ts";
 import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
@@ -33,6 +35,7 @@ interface Connection {
   readonly store: WitnessStore;
   readonly client: WitnessClient;
   readonly comparison: StoreComparison;
+  isDisregarded(fence: Uint8Array): boolean;
 }
 
 /** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
@@ -59,7 +62,7 @@ export class WitnessMonitor {
   readonly #link: WitnessLink;
   readonly #open: OpenWitnessStore;
   #opening: Promise<Connection> | undefined;
-  #comparison: StoreComparison | undefined;
+  #connection: Connection | undefined;
   /** Whether the member could read and write the store in its last check. */
   #isAccessible = false;
   #hasPassed = false;
@@ -82,12 +85,18 @@ export class WitnessMonitor {
 
   /** Whether a connected voter has yet to respond to the request to read this member's last write. */
   get isUnconfirmed(): boolean {
-    return this.#comparison?.isComplete !== true;
+    return this.#connection?.comparison.isComplete !== true;
   }
 
   /** Whether a whole check has passed since the member's start, and no voter is known to use another store. */
   get isProven(): boolean {
-    return this.#hasPassed && this.#comparison?.problem === undefined;
+    return this.#hasPassed && this.#connection?.comparison.problem === undefined;
+  }
+
+  /** The fence that this member has read, unless it is the member's own or an operator has overruled it. */
+  get fence(): WitnessRecord | undefined {
+    const fence = this.#connection?.client.fence;
+    return fence === undefined || this.#connection?.isDisregarded(fence) ? undefined : decodeWitnessRecord(fence);
   }
 
   /** Starts a check if one is due. */
@@ -141,7 +150,7 @@ export class WitnessMonitor {
    */
   async readToken(memberId: bigint): Promise<Uint8Array | undefined> {
     if (!this.#isAccessible) return undefined;
-    return await this.#comparison?.readToken(memberId).catch(() => undefined);
+    return await this.#connection?.comparison.readToken(memberId).catch(() => undefined);
   }
 
   close(): void {
@@ -190,19 +199,13 @@ export class WitnessMonitor {
     const member = this.#member;
     const { record } = this;
     if (record === undefined) return "its record is corrupt, or a later release wrote it";
-    if (isFenced(record)) return `a quorum recovery on ${this.#survivorOf(record)} has fenced it`;
+    if (isFenced(record)) return `a quorum recovery on ${survivorName(member, record)} has fenced it`;
     const hasWritten = (role === "holding" || role === "released") && role === this.#link.role && term === member.term;
     if (!hasWritten) return "";
     const isOwn = record.writer === member.memberId && record.term === term && record.isHeld === (role === "holding");
     return isOwn
       ? ""
       : `its record is not the one that this leader wrote in term ${term}: member ${formatId(record.writer)} wrote it in term ${record.term}`;
-  }
-
-  #survivorOf({ writer }: WitnessRecord): string {
-    const { memberId, membership } = this.#member;
-    if (writer === memberId) return "a copy of this member's data";
-    return `member ${membership.member(writer)?.name || formatId(writer)}`;
   }
 
   #checked(problem: string): void {
@@ -234,16 +237,20 @@ export class WitnessMonitor {
 
   async #openConnection(): Promise<Connection> {
     const member = this.#member;
+    const { disk } = member.ports;
+    const memberDir = memberPaths(member.options).member;
+    const isDisregarded = await readDisregardedFences(disk, memberDir);
+
     const store = await this.#open(this.setting.url);
     const place = placeOf(member, { store, witnessId: this.setting.id });
-    const tokenFile = { disk: member.ports.disk, path: `${memberPaths(member.options).member}/witness-token` };
-
     try {
-      this.#comparison = await StoreComparison.open(member, place);
+      const comparison = await StoreComparison.open(member, place);
+      const client = new WitnessClient(place, { disk, path: tokenPathIn(memberDir) });
+      this.#connection = { store, client, comparison, isDisregarded };
+      return this.#connection;
     } catch (error) {
       store.close();
       throw error;
     }
-    return { store, client: new WitnessClient(place, tokenFile), comparison: this.#comparison };
   }
 }

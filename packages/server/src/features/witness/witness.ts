@@ -5,6 +5,7 @@ import { within } from "../../lib/wait.ts";
 import type { Member, Service, WitnessLink } from "../../member/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
+import { FenceGuard } from "./fence-guard.ts";
 import { HolderGuard } from "./holder-guard.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
@@ -43,6 +44,7 @@ export class Witness implements Service {
   readonly #handover: WitnessHandover;
   readonly #readiness: WitnessReadiness;
   readonly #holderGuard: HolderGuard | undefined;
+  readonly #fenceGuard: FenceGuard;
   #isSetting = false;
 
   constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
@@ -65,6 +67,10 @@ export class Witness implements Service {
       { timeoutMsMin: updateTimeoutMs },
     );
     this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
+    this.#fenceGuard = new FenceGuard(member, () => this.#follow());
+    if (this.#link !== undefined)
+      this.#link.admits = (message) => this.#fenceGuard.admits(message) && this.#holderGuard?.admits(message) !== false;
+
     member.report.provide(witnessSections.checked, () => this.checkedReport());
     member.report.provide(witnessSections.last, () => this.report());
     declareWitnessMetrics(member.ports.metrics, () => this.report());
@@ -73,6 +79,7 @@ export class Witness implements Service {
   tick(): void {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
+    this.#fenceGuard.tick();
     this.#holderGuard?.tick();
     this.#handover.tick();
   }

@@ -1,0 +1,265 @@
+/** Tests that the fence of a quorum recovery keeps the old members from serving, and how an operator overrules it. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { requestRejoin } from "@etcd-ts/server/testing";
+import type { Machine } from "../operations/machine.ts";
+import { witnessUrl } from "../operations/shared-storage.ts";
+import { Terminal } from "../operations/terminal.ts";
+import { dataDir } from "../operations/volume.ts";
+import { addForceFlag, RecoverySite } from "./recovery-site.ts";
+import { degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
+
+const pendingFolder = `${dataDir}/member/pending-fences`;
+
+/** Returns four members with a witness, of which `survivor` is stopped and cut off from the `majority`. */
+async function partitionedSites({ joins = false } = {}) {
+  const { site, leader, follower: survivor } = await RecoverySite.start({ ...pair, size: 4, joins });
+  survivor.stop();
+  site.isolate(survivor);
+  return { site, leader, survivor, majority: site.world.machines.filter((one) => one !== survivor) };
+}
+
+/** Returns a stopped pair whose witness was fenced by a recovery on an image of `leader`. The recovered cluster is stopped too. */
+async function fencedPair() {
+  const cluster = await RecoverySite.start(pair);
+  const { site, leader } = cluster;
+  const survivor = forcedCopy(site, await outdatedImage(site, leader));
+  site.stopAll();
+  await site.startAlone(survivor);
+  survivor.stop();
+  return cluster;
+}
+
+function allWait(site: RecoverySite, machines: readonly Machine[], code = "fenced"): Promise<void> {
+  return site.until(() => machines.every(({ process }) => process?.waiting?.code === code));
+}
+
+function leaderNames({ world }: RecoverySite): string[] {
+  return world.leaders.map(({ name }) => name);
+}
+
+async function keepData(machines: readonly Machine[]): Promise<void> {
+  for (const { volume } of machines) await requestRejoin(volume.disk, { dataDir, keepsData: true });
+}
+
+test("a recovery that accepts the loss fences and stops a running witness holder before the survivor serves", async () => {
+  const { site, leader, follower } = await degradedPair();
+  await site.recover(follower, { acceptsLoss: true });
+  await site.startAlone(follower);
+  assert.ok(leader.member === undefined);
+  await site.waits(leader, "fenced");
+});
+
+test("a recovery is refused while the witness shows a running majority, and accepting the loss stops it first", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  assert.match((await site.recover(survivor)).plan!.refusal!, /members m\d, m\d, m\d are running/);
+
+  const { flags } = survivor;
+  addForceFlag(survivor);
+  survivor.start();
+  await site.logged(/canceled the quorum recovery.*are running/);
+  await site.put(leader, "later");
+
+  survivor.flags = flags;
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  assert.deepEqual(leaderNames(site), [survivor.name]);
+  await allWait(site, majority);
+});
+
+test("a recovery request is canceled if a majority has started since, although it is cut off", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  site.stopAll();
+  assert.equal((await site.recover(survivor)).outcome, "scheduled");
+
+  for (const machine of majority) machine.start();
+  await site.put(leader, "new");
+  await site.pass(1_000);
+  survivor.start();
+  await site.logged(/canceled the quorum recovery.*are running/);
+});
+
+test("a majority that returns behind a partition after a recovery elects no leader, and waits for an operator", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+
+  site.log.length = 0;
+  for (const machine of majority) machine.start();
+  await allWait(site, majority);
+  assert.doesNotMatch(site.log.join("\n"), /elected leader/);
+});
+
+test("followers that find the fence stop a leader that cannot read the witness", async () => {
+  const { site, leader, survivor } = await partitionedSites();
+  site.world.storage.cutOff.add(leader.host);
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  assert.deepEqual(leaderNames(site), [survivor.name]);
+});
+
+test("a minority that finds the fence keeps running, and joins the recovered cluster by itself when it meets it", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
+  site.stopAll();
+  await site.recover(follower);
+  await site.startAlone(follower);
+
+  site.isolate(follower);
+  leader.start();
+  await site.pass(30_000);
+  assert.equal(leader.member?.leaderId, 0n);
+
+  site.isolate();
+  await site.startAll();
+});
+
+test("rejoin --keep-data overrules a fence across restarts, and doctor is critical until the witness is set again", async () => {
+  const { site, leader, follower } = await fencedPair();
+  const terminal = new Terminal(site.world);
+
+  leader.start();
+  await site.pass(10_000);
+  assert.match((await terminal.doctor()).findings[0]!.message, /no quorum.*has fenced the witness/);
+
+  follower.start();
+  await allWait(site, [leader, follower]);
+  assert.match(leader.process!.waiting!.reason, /rejoin --keep-data/);
+  await keepData([leader, follower]);
+  await site.put(leader, "later");
+
+  site.stopAll();
+  await site.startAll();
+  await site.pass(20_000);
+  const { severity, message } = (await terminal.doctor()).findings[0]!;
+  assert.equal(severity, "critical");
+  assert.match(message, /has fenced the witness.*witness set again/);
+
+  await terminal.etcdctlAt([leader], ["witness", "set", witnessUrl]);
+  await site.pass(5_000);
+  assert.equal((await terminal.doctor()).status, "ok");
+});
+
+test("overruling a fence does not overrule the fence of a later recovery", async () => {
+  const { site, leader, follower } = await fencedPair();
+  for (const machine of [leader, follower]) machine.start();
+  await allWait(site, [leader, follower]);
+  await keepData([leader, follower]);
+  await site.put(leader, "later");
+
+  const second = forcedCopy(site, await outdatedImage(site, leader));
+  second.flags = () => [];
+  await site.recover(second, { acceptsLoss: true });
+  await site.startAlone(second);
+  await allWait(site, [leader, follower]);
+});
+
+test("a majority that has met the recovered cluster needs only one rejoin --keep-data, although the witness is fenced", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+  await site.put(leader, "new");
+  site.stopAll();
+  await site.recover(survivor);
+  site.isolate();
+  await site.startAlone(survivor);
+
+  for (const machine of majority) machine.start();
+  await allWait(site, majority, "generation");
+
+  survivor.stop();
+  await keepData(majority);
+  await site.pass(20_000);
+  await site.put(leader, "later");
+});
+
+for (const place of ["its own address", "another address"]) {
+  test(`after a recovery on an image of a member at ${place}, its real disk can neither lead nor be recovered unnoticed`, async () => {
+    const { site, leader, follower } = await RecoverySite.start(pair);
+    follower.stop();
+    await site.put(leader, "new");
+    const image = await outdatedImage(site, leader);
+    leader.stop();
+    site.isolate(follower);
+    follower.start();
+
+    const realDisk = leader.volume;
+    const survivor = place === "its own address" ? leader : forcedCopy(site, image);
+    survivor.volume = image;
+    if (survivor === leader) await site.recover(leader);
+    await site.startAlone(survivor);
+    survivor.stop();
+
+    leader.replaceVolume(realDisk);
+    await site.pass(20_000);
+    assert.equal(leader.member!.leaderId, 0n);
+    assert.match((await site.recover(leader)).plan!.refusal!, /already recovered on another copy of this member/);
+  });
+}
+
+for (const restarts of [0, 2]) {
+  test(`a witness that was unreachable during a recovery is fenced when it returns, after ${restarts} power cuts`, async () => {
+    const { site, leader, follower } = await degradedPair();
+    site.world.storage.cutOff.add(follower.host);
+    await site.recover(follower);
+    await site.startAlone(follower);
+    for (let count = 0; count < restarts; count++) {
+      follower.stop({ isPowerCut: true });
+      await site.startAlone(follower);
+    }
+
+    site.world.storage.heal();
+    await site.waits(leader, "fenced");
+    assert.deepEqual(await follower.volume.disk.readdir(pendingFolder), []);
+  });
+}
+
+test("a recovery on an image of a member fences a witness that returns later", async () => {
+  const { site, leader } = await degradedPair();
+  const image = await outdatedImage(site, leader);
+  leader.stop();
+
+  const survivor = forcedCopy(site, image);
+  site.world.storage.cutOff.add(survivor.host);
+  await site.startAlone(survivor);
+  site.world.storage.heal();
+  await site.pass(35_000);
+
+  site.isolate(leader);
+  leader.start();
+  await site.pass(20_000);
+  assert.equal(leader.member!.leaderId, 0n);
+});
+
+test("a survivor at a new address is not taken for a drill later because it has set a new witness", async () => {
+  const { site, leader, follower } = await degradedPair();
+  const survivor = forcedCopy(site, follower.volume);
+  site.world.storage.cutOff.add(survivor.host);
+  await site.startAlone(survivor);
+  survivor.stop();
+  survivor.volume.disk.place(`${dataDir}/member/witness-token`, new TextEncoder().encode("1 2 3\n"));
+
+  site.world.storage.heal();
+  survivor.start();
+  await site.waits(leader, "fenced");
+});
+
+test("the pending fence of a recovery that never took place is dropped", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  follower.stop();
+  const abandoned = forcedCopy(site, follower.volume.copy());
+  site.world.storage.cutOff.add(abandoned.host);
+  await site.startAlone(abandoned);
+  abandoned.stop();
+
+  // These files on the unchanged data are what a crash leaves just before the log is changed.
+  const { disk } = follower.volume;
+  await disk.mkdir(pendingFolder);
+  for (const name of await abandoned.volume.disk.readdir(pendingFolder)) {
+    const text = abandoned.volume.textOf(`${pendingFolder}/${name}`).replace('"mayBeDrill":true', '"mayBeDrill":false');
+    disk.place(`${pendingFolder}/${name}`, new TextEncoder().encode(text));
+  }
+
+  await site.startAll();
+  await site.pass(35_000);
+  assert.deepEqual(await disk.readdir(pendingFolder), []);
+  await site.put(leader, "later");
+});
