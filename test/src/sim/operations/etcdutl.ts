@@ -8,10 +8,17 @@ import type { Machine } from "./machine.ts";
 import { keyOf, type OperationsWorld } from "./operations-world.ts";
 import { dataDir } from "./volume.ts";
 
+/** The machine on which `etcdutl recover-quorum` runs, and its flags. */
+interface RecoveryCommand {
+  readonly machine: Machine;
+  readonly acceptsLoss?: boolean;
+  readonly isDrill?: boolean;
+}
+
 /** Stops a machine and runs `etcdutl recover-quorum` on it. The machine stays down. */
 export async function recoverQuorum(
   world: OperationsWorld,
-  { machine, acceptsLoss = false }: { readonly machine: Machine; readonly acceptsLoss?: boolean },
+  { machine, acceptsLoss = false, isDrill = false }: RecoveryCommand,
 ): Promise<RecoveryResult> {
   const { clock, random, storage, ledger } = world;
   const { volume, host, name } = machine;
@@ -27,11 +34,11 @@ export async function recoverQuorum(
     witness: { open: async () => storage.openWitness({ host, clock }) },
     openArchive: async () => storage.openArchive({ host, clock }),
   };
-  world.note(`$ etcdutl recover-quorum on ${name}`, { acceptsLoss });
-  const result = await world.finish(requestRecovery(ports, { dataDir, acceptsLoss }));
+  world.note(`$ etcdutl recover-quorum on ${name}`, { acceptsLoss, isDrill });
+  const result = await world.finish(requestRecovery(ports, { dataDir, acceptsLoss, isDrill }));
   const report = result.lines.join(" ");
   world.note(`> ${result.outcome}: ${report}`);
-  if (result.outcome !== "scheduled") return result;
+  if (result.outcome !== "scheduled" || isDrill) return result;
 
   world.count("recovery requests");
   if (report.includes("Loses: none") && !acceptsLoss) return result;

@@ -18,6 +18,9 @@ type Incident = (world: OperationsWorld, machine: Machine) => Promise<void> | vo
 /** The time that a starting member needs to check its own state with its peers. */
 const startMs = 3_000;
 
+/** The time in which a survivor retries its fence, and the other members then find it. */
+const fenceMsMax = 30_000;
+
 const lostLog: Excuse = {
   name: "exit on a reverted or empty disk without --join",
   errorClass: Error,
@@ -69,6 +72,8 @@ export const incidents = {
   forgetRequestFile,
   interruptRecovery,
   recoverOnImage,
+  recoverBehindPartition,
+  drill,
   removeLiveMember,
   unmountBackup,
 } satisfies Record<string, Incident>;
@@ -342,6 +347,51 @@ async function recoverOnImage(world: OperationsWorld, machine: Machine): Promise
 
   await revert(world, { machine, image: realDisk });
   await world.pass(startMs);
+}
+
+/**
+ * Recovers a machine that is cut off from the others, and sometimes from the witness. The others are running, or return afterwards.
+ * Once both sides have had time to use the witness, at most one may commit.
+ */
+async function recoverBehindPartition(world: OperationsWorld, survivor: Machine): Promise<void> {
+  if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
+  const witnessId = survivor.member?.cluster.witness?.setting?.id;
+  if (witnessId === undefined) return;
+
+  const others = world.machines.filter((other) => other !== survivor);
+  world.network.isolated = new Set([survivor.host]);
+  if (world.oneIn(2)) for (const other of others) other.stop();
+  if (world.oneIn(2)) world.storage.cutOff.add(survivor.host);
+
+  await recoverQuorum(world, { machine: survivor, acceptsLoss: world.oneIn(2) });
+  survivor.start();
+  await world.commits([survivor], 20_000);
+  if (world.oneIn(2)) survivor.crash({ isPowerCut: true });
+  for (const other of others) other.start();
+
+  world.storage.heal();
+  await world.pass(fenceMsMax);
+  if ((await world.commits([survivor], 2_000)) && (await world.commits(others, 2_000)))
+    world.complain("the old and the recovered cluster both commit, although both can use the witness");
+}
+
+/** Runs a recovery drill on a copy of a machine's disk, in some runs while production is down. Production must not notice it. */
+async function drill(world: OperationsWorld, { volume }: Machine): Promise<void> {
+  if (!(await becomesRedundant(world))) return;
+  const copy = new Machine(world, { name: "drill", host: world.newHost(), flags: () => [] });
+  copy.volume = volume.copy();
+  await world.pass(world.pick([0, 12_000]));
+  if (world.oneIn(2)) for (const machine of world.machines) machine.stop();
+
+  await recoverQuorum(world, { machine: copy, isDrill: true });
+  copy.start();
+  if (!(await world.until(() => copy.member?.serving === true, 10_000))) world.complain("the drill does not start");
+
+  heal(world);
+  await world.pass(12_000);
+  copy.stop();
+  if (world.machines.some(({ process }) => process?.waiting?.code === "fenced"))
+    world.complain("a drill has stopped production");
 }
 
 async function removeLiveMember(world: OperationsWorld, { member }: Machine): Promise<void> {

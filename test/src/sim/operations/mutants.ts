@@ -35,6 +35,30 @@ export function trustingHolders(): ProcessMutation {
   };
 }
 
+/** Returns a mutation in which members elect a leader and keep serving although they have read a fence. */
+export function ignoringFences(): ProcessMutation {
+  return {
+    member: ({ cluster, events: { superseded } }) => {
+      const { emit } = superseded;
+      const filtered: typeof emit = (cause) => (cause.code === "fenced" ? undefined : emit(cause));
+      Object.assign(superseded, { emit: filtered });
+      cluster.witness!.admits = () => true;
+    },
+  };
+}
+
+/** Returns a mutation in which a survivor never fences a witness that was unreachable during its recovery. */
+export function forgettingPendingFences(): ProcessMutation {
+  return {
+    ports: (ports) => {
+      const { disk } = ports as typeof ports & MemberPorts;
+      const readdir = disk.readdir.bind(disk);
+      disk.readdir = async (path) => (path.endsWith("/pending-fences") ? [] : readdir(path));
+      return ports;
+    },
+  };
+}
+
 /** Returns a mutation in which members do not delete the Helm chart's `recover-quorum` file although they have a quorum. */
 export function keepingRequestFiles(): ProcessMutation {
   return {

@@ -5,6 +5,8 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import type { IncidentName } from "./incidents.ts";
 import {
   askingOneMember,
+  forgettingPendingFences,
+  ignoringFences,
   judgingByReads,
   keepingRequestFiles,
   trustingHolders,
@@ -59,6 +61,22 @@ const pins: readonly Pin[] = [
     script: ["revertDisk"],
     seed: 7,
     complaint: /no command announced that/,
+  },
+  {
+    defect: "an old majority that serves although the witness is fenced",
+    mutate: ignoringFences,
+    features: { ...pair, size: 4 },
+    script: ["recoverBehindPartition"],
+    seed: 1,
+    complaint: /both commit, although both can use the witness/,
+  },
+  {
+    defect: "a recovery that leaves an unreachable witness to the old members",
+    mutate: forgettingPendingFences,
+    features: pair,
+    script: ["recoverBehindPartition"],
+    seed: 1,
+    complaint: /both commit, although both can use the witness/,
   },
   {
     defect: "a doctor that overlooks a second leader",
