@@ -52,9 +52,15 @@ export class MemberEvents {
   readonly acted = new MemberEvent<AutomaticAction>();
   /**
    * Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator.
-   * `loses` describes what a rejoin would discard.
+   * `loses` describes what a rejoin would discard, and `fence` identifies the witness's fence if that is the cause.
    */
-  readonly superseded = new MemberEvent<{ code: string; reason: string; loses: string; mayKeepData: boolean }>();
+  readonly superseded = new MemberEvent<{
+    code: string;
+    reason: string;
+    loses: string;
+    mayKeepData: boolean;
+    fence?: string;
+  }>();
   /**
    * Emitted once per heartbeat interval. Code outside the member uses this event instead of a timer, because a timer would outlive
    * the member.

@@ -154,7 +154,7 @@ function declareAutomaticActions(metrics: Metrics) {
       labels: { action, result },
     });
 
-  for (const action of ["add-learner", "promote", "remove", "replace", "transfer-leadership"]) {
+  for (const action of ["add-learner", "promote", "remove", "replace", "replace-witness", "transfer-leadership"]) {
     counterOf(action, "ok");
     counterOf(action, "failed");
   }

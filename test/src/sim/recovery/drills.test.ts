@@ -23,6 +23,39 @@ for (const state of ["running", "stopped", "unreachable"]) {
   });
 }
 
+test("a drill on a copy of a survivor does not take over its pending fence", async () => {
+  const { site, leader, follower } = await degradedPair();
+  site.world.storage.cutOff.add(follower.host);
+  await site.recover(follower);
+  await site.startAlone(follower);
+  follower.stop();
+
+  const drill = copyOn(site, follower.volume.copy());
+  await site.recover(drill, { isDrill: true });
+  await site.startAlone(drill);
+  await site.pass(35_000);
+  await site.put(leader, "later");
+});
+
+test("a drill with a long log to replay does not replace the token of its stopped original", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  follower.stop();
+  const drill = copyOn(site, follower.volume.copy());
+  await site.recover(drill, { isDrill: true });
+
+  // Ticking the service before the first entry is applied stands for the long replay.
+  site.world.mutation = { member: ({ witness }) => witness.tick() };
+  await site.startAlone(drill);
+  await site.pass(5_000);
+  site.world.mutation = undefined;
+
+  await site.startAll();
+  await site.pass(5_000);
+  leader.stop();
+  await site.pass(5_000);
+  await site.put(follower, "later");
+});
+
 test("a drill at the original member's address fails to start, and keeps its request", async () => {
   const { site, follower } = await degradedPair();
   await site.recover(follower, { isDrill: true });

@@ -1,19 +1,18 @@
 /** Tests that the fence of a quorum recovery keeps the old members from serving, and how an operator overrules it. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { requestRejoin } from "@etcd-ts/server/testing";
+import { DiskError, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
-import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
-import { degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
+import { copyOn, degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
 
 const pendingFolder = `${dataDir}/member/pending-fences`;
 
-/** Returns four members with a witness, of which `survivor` is stopped and cut off from the `majority`. */
-async function partitionedSites({ joins = false } = {}) {
-  const { site, leader, follower: survivor } = await RecoverySite.start({ ...pair, size: 4, joins });
+/** Returns a cluster with a witness, in which `survivor` is stopped and cut off from the `majority`. */
+async function partitionedSites({ joins = false, size = 4 } = {}) {
+  const { site, leader, follower: survivor } = await RecoverySite.start({ hasWitness: true, size, joins });
   survivor.stop();
   site.isolate(survivor);
   return { site, leader, survivor, majority: site.world.machines.filter((one) => one !== survivor) };
@@ -79,17 +78,19 @@ test("a recovery request is canceled if a majority has started since, although i
   await site.logged(/canceled the quorum recovery.*are running/);
 });
 
-test("a majority that returns behind a partition after a recovery elects no leader, and waits for an operator", async () => {
-  const { site, survivor, majority } = await partitionedSites();
-  site.stopAll();
-  await site.recover(survivor);
-  await site.startAlone(survivor);
+for (const size of [3, 4]) {
+  test(`a majority of ${size} voters that returns behind a partition after a recovery elects no leader, and waits for an operator`, async () => {
+    const { site, survivor, majority } = await partitionedSites({ size });
+    site.stopAll();
+    await site.recover(survivor);
+    await site.startAlone(survivor);
 
-  site.log.length = 0;
-  for (const machine of majority) machine.start();
-  await allWait(site, majority);
-  assert.doesNotMatch(site.log.join("\n"), /elected leader/);
-});
+    site.log.length = 0;
+    for (const machine of majority) machine.start();
+    await allWait(site, majority);
+    assert.doesNotMatch(site.log.join("\n"), /elected leader/);
+  });
+}
 
 test("followers that find the fence stop a leader that cannot read the witness", async () => {
   const { site, leader, survivor } = await partitionedSites();
@@ -114,7 +115,7 @@ test("a minority that finds the fence keeps running, and joins the recovered clu
   await site.startAll();
 });
 
-test("rejoin --keep-data overrules a fence across restarts, and doctor is critical until the witness is set again", async () => {
+test("after rejoin --keep-data, the members serve and replace the fenced witness, so that either may fail", async () => {
   const { site, leader, follower } = await fencedPair();
   const terminal = new Terminal(site.world);
 
@@ -126,35 +127,80 @@ test("rejoin --keep-data overrules a fence across restarts, and doctor is critic
   await allWait(site, [leader, follower]);
   assert.match(leader.process!.waiting!.reason, /rejoin --keep-data/);
   await keepData([leader, follower]);
-  await site.put(leader, "later");
-
-  site.stopAll();
-  await site.startAll();
-  await site.pass(20_000);
-  const { severity, message } = (await terminal.doctor()).findings[0]!;
-  assert.equal(severity, "critical");
-  assert.match(message, /has fenced the witness.*witness set again/);
-
-  await terminal.etcdctlAt([leader], ["witness", "set", witnessUrl]);
+  await site.logged(/automatic action .*replace-witness/);
   await site.pass(5_000);
   assert.equal((await terminal.doctor()).status, "ok");
-});
 
-test("overruling a fence does not overrule the fence of a later recovery", async () => {
-  const { site, leader, follower } = await fencedPair();
-  for (const machine of [leader, follower]) machine.start();
-  await allWait(site, [leader, follower]);
-  await keepData([leader, follower]);
+  follower.stop();
+  await site.pass(5_000);
   await site.put(leader, "later");
-
-  const second = forcedCopy(site, await outdatedImage(site, leader));
-  second.flags = () => [];
-  await site.recover(second, { acceptsLoss: true });
-  await site.startAlone(second);
-  await allWait(site, [leader, follower]);
 });
 
-test("a majority that has met the recovered cluster needs only one rejoin --keep-data, although the witness is fenced", async () => {
+test("a member that was down while the others overruled the fence catches up, instead of waiting", async () => {
+  const { site, survivor, majority } = await partitionedSites({ size: 5 });
+  const [late, ...early] = majority as [Machine, ...Machine[]];
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  survivor.stop();
+
+  for (const machine of early) machine.start();
+  await allWait(site, early);
+  await keepData(early);
+  await site.logged(/automatic action .*replace-witness/);
+
+  late.start();
+  await site.pass(20_000);
+  await site.put(late, "later");
+});
+
+for (const witness of ["reachable", "unreachable"]) {
+  test(`rejoin --keep-data does not overrule the fence of a later recovery that found the witness ${witness}`, async () => {
+    const { site, leader, follower } = await fencedPair();
+    const second = copyOn(site, follower.volume.copy());
+    for (const machine of [leader, follower]) machine.start();
+    await allWait(site, [leader, follower]);
+    site.stopAll();
+    await keepData([leader, follower]);
+
+    if (witness === "unreachable") site.world.storage.cutOff.add(second.host);
+    await site.recover(second, { acceptsLoss: true });
+    await site.startAlone(second);
+    site.world.storage.heal();
+    await site.pass(20_000);
+
+    site.log.length = 0;
+    for (const machine of [leader, follower]) machine.start();
+    await allWait(site, [leader, follower]);
+    assert.doesNotMatch(site.log.join("\n"), /elected leader/);
+  });
+}
+
+test("a member whose recovery was canceled after its fence writes a new fence when it is recovered again", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  site.stopAll();
+  const unchanged = survivor.volume.copy();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+
+  // The unchanged data with the survivor's record of its fence is what a crash leaves just before the log is changed.
+  const path = `${dataDir}/member/witness-fence`;
+  unchanged.disk.place(path, survivor.volume.disk.contents(path));
+  survivor.stop();
+  survivor.volume = unchanged;
+  for (const machine of majority) machine.start();
+  await allWait(site, majority);
+  site.stopAll();
+  await keepData(majority);
+
+  assert.equal((await site.recover(survivor)).outcome, "scheduled");
+  await site.startAlone(survivor);
+  for (const machine of majority) machine.start();
+  await site.pass(5_000);
+  await allWait(site, majority);
+});
+
+test("a majority that has met the recovered cluster can keep its data in spite of the fence, and take the survivor back", async () => {
   const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
   await site.put(leader, "new");
   site.stopAll();
@@ -164,11 +210,16 @@ test("a majority that has met the recovered cluster needs only one rejoin --keep
 
   for (const machine of majority) machine.start();
   await allWait(site, majority, "generation");
-
   survivor.stop();
   await keepData(majority);
+  await allWait(site, majority, "fenced");
+  await keepData(majority);
+
+  survivor.replaceVolume();
+  await site.startAll();
   await site.pass(20_000);
-  await site.put(leader, "later");
+  await site.put(survivor, "later");
+  assert.ok(site.has(survivor, "new"));
 });
 
 for (const place of ["its own address", "another address"]) {
@@ -212,6 +263,21 @@ for (const restarts of [0, 2]) {
   });
 }
 
+test("a survivor fences the witness even if its disk has no room to remember the fence", async () => {
+  const { site, leader, follower } = await degradedPair();
+  await site.recover(follower, { acceptsLoss: true });
+
+  const { disk } = follower.volume;
+  const open = disk.open.bind(disk);
+  disk.open = (path, mode) =>
+    path.includes("/witness-fence") && mode !== "read"
+      ? Promise.reject(new DiskError("ENOSPC", { operation: "open", path }))
+      : open(path, mode);
+  await site.startAlone(follower);
+  await site.waits(leader, "fenced");
+  assert.equal(await disk.stat(`${dataDir}/member/witness-fence`), undefined);
+});
+
 test("a recovery on an image of a member fences a witness that returns later", async () => {
   const { site, leader } = await degradedPair();
   const image = await outdatedImage(site, leader);
@@ -229,17 +295,16 @@ test("a recovery on an image of a member fences a witness that returns later", a
   assert.equal(leader.member!.leaderId, 0n);
 });
 
-test("a survivor at a new address is not taken for a drill later because it has set a new witness", async () => {
-  const { site, leader, follower } = await degradedPair();
-  const survivor = forcedCopy(site, follower.volume);
-  site.world.storage.cutOff.add(survivor.host);
-  await site.startAlone(survivor);
-  survivor.stop();
-  survivor.volume.disk.place(`${dataDir}/member/witness-token`, new TextEncoder().encode("1 2 3\n"));
+test("--force-new-cluster at a new address fences a witness that returns together with the old majority", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  site.stopAll();
+  const moved = forcedCopy(site, survivor.volume);
+  site.world.storage.cutOff.add(moved.host);
+  await site.startAlone(moved);
 
+  for (const machine of majority) machine.start();
   site.world.storage.heal();
-  survivor.start();
-  await site.waits(leader, "fenced");
+  await allWait(site, majority);
 });
 
 test("the pending fence of a recovery that never took place is dropped", async () => {

@@ -25,7 +25,8 @@ export class RecoverySite {
   static async start(features: Partial<Features> = {}) {
     const site = new RecoverySite(features);
     await site.startAll();
-    if (features.hasWitness === true) await site.logged(/the witness is ready/);
+    if (features.hasWitness === true)
+      await site.logged(site.world.features.size % 2 === 0 ? /the witness is ready/ : /the witness is usable/);
 
     const leader = site.world.leaders[0]!;
     await site.put(leader, "old");

@@ -40,7 +40,7 @@ export function* checkWitness(view: ClusterView): Iterable<Fault> {
 
   // Without a quorum, the finding of the quorum check reports the fence.
   if (hasQuorum && isWitnessFenced(view)) {
-    const message = `${fencedRisk}. If you keep this one, run etcdctl witness set again.`;
+    const message = `${fencedRisk}. If you have kept this one and the witness stays fenced, run etcdctl witness set again.`;
     yield { ...warning, severity: "critical", message };
   }
 

@@ -14,6 +14,7 @@ import {
   MemberCluster,
   type MemberOptions,
   type MemberPorts,
+  memberPaths,
   RemovedMemberError,
   recordAction,
   type StartPlan,
@@ -28,6 +29,7 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
+import { overruleFence } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
@@ -53,15 +55,8 @@ import {
   surveyPeers,
   withTimeout,
 } from "./protocol.ts";
-import {
-  awaitDecision,
-  type DecisionWait,
-  endQuarantine,
-  etcdutlCommand,
-  type Quarantine,
-  QuarantineError,
-  writeQuarantine,
-} from "./quarantine.ts";
+import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
+import { adviceFor } from "./quarantine-advice.ts";
 import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath } from "./recovery-peers.ts";
@@ -312,10 +307,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** If the data directory is quarantined, waits for the operator's decision and carries out that decision. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, join } = this.#options;
+    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
+    const survey = join && (() => this.#survey({}, join.urls));
     const decided = await awaitDecision(this.#ports, {
       dataDir,
-      nextStep: (quarantine) => this.#nextStep(quarantine),
+      nextStep: (quarantine) => adviceFor(quarantine, { absoluteDataDir, survey }),
       canJoin: join !== undefined,
       waiting: this.waiting,
     });
@@ -325,25 +321,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       return this.#setAside("member", decided.code === "removed" ? decided.reason : "etcdutl rejoin was run");
 
     assert(decided.decision === "keepData", "only a decision ends a quarantine");
-    if (decided.code === "fenced" || decided.code === "generation") await this.#recovery.overruleFence();
-    await this.#identity.overrule(decided);
-    await endQuarantine(this.#ports.disk, dataDir);
-  }
-
-  /**
-   * Returns the command to suggest to the operator of a quarantined member: normally `rejoin`. It is a dry run of `recover-quorum`
-   * if no peer is leader and the data was left behind by a recovery or a revert, because that data may be the best to recover
-   * from.
-   */
-  async #nextStep({ code, loses }: Quarantine): ReturnType<DecisionWait["nextStep"]> {
-    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
-    const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
-    const mayBeBestData = code === "reverted-holder" || code === "generation" || code === "fenced";
-    if (!mayBeBestData || join === undefined) return rejoin;
-
-    const peers = await this.#survey({}, join.urls);
-    if (peers.some(({ status }) => status?.isLeader)) return rejoin;
-    return { command: `${etcdutlCommand("recover-quorum", absoluteDataDir)} --dry-run`, loses: "" };
+    const { disk } = this.#ports;
+    if (decided.fence === undefined) await this.#identity.overrule(decided);
+    else await overruleFence({ disk, memberDir: memberPaths(this.#options).member }, decided.fence);
+    await endQuarantine(disk, dataDir);
   }
 
   async #setAside(label: string, reason: string): Promise<void> {

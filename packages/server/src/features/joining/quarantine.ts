@@ -18,6 +18,8 @@ export interface Quarantine extends Omit<WaitingReport, "command"> {
   readonly mayKeepData?: boolean;
   /** The ID of the other cluster that caused the quarantine, if there is one. */
   readonly rivalId?: string | undefined;
+  /** The witness's fence that caused the quarantine, if there is one. `--keep-data` overrules that fence and no other. */
+  readonly fence?: string | undefined;
   readonly decision?: (typeof decisions)[number] | undefined;
 }
 
@@ -52,13 +54,14 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
   const text = await readTextFile(disk, pathOf(dataDir));
   if (text === undefined) return undefined;
 
-  const { code, reason, loses, mayKeepData, rivalId } = fieldsOf(text);
+  const { code, reason, loses, mayKeepData, rivalId, fence } = fieldsOf(text);
   return {
     code: typeof code === "string" ? code : "unknown",
     reason: typeof reason === "string" ? reason : `${pathOf(dataDir)} is malformed`,
     loses: typeof loses === "string" ? loses : "any write that only this member has",
     mayKeepData: mayKeepData === true,
     rivalId: typeof rivalId === "string" ? rivalId : undefined,
+    fence: typeof fence === "string" ? fence : undefined,
     decision: await readDecision(disk, dataDir),
   };
 }

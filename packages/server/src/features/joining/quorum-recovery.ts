@@ -20,7 +20,6 @@ import {
   beginRecovery,
   type ForcedRecovery,
   type ForcedStartPorts,
-  overruleFence,
   type RecoveryRequest,
   readRequest,
   readSurvivor,
@@ -73,22 +72,25 @@ export class QuorumRecovery {
     const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
     if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
 
-    await this.#whileLocked(async () => {
+    // Wait for the directory lock, because another process on this directory may be carrying out the recovery.
+    const lock = await whenFree(ports, dataDir, () => disk.lockDirectory(dataDir));
+    try {
       const request = await readRequest(disk, dataDir);
       // Set `isRecovering` before querying the peers. If two members recover at the same time, at least one of them then sees the
       // other.
       this.isRecovering = request !== undefined;
 
       const refusal = request === undefined ? await this.#checkFlag() : await this.#checkRequest(request);
-      if (refusal === undefined) return;
 
       // Do not cancel a drill, because an ordinary start would run the copy as a member of the original cluster.
-      if (request?.isDrill === true)
+      if (refusal !== undefined && request?.isDrill === true)
         throw new Error(
           `cannot start the recovery drill: ${refusal}; to withdraw it, run etcdutl recover-quorum --cancel`,
         );
-      await this.cancel(refusal);
-    });
+      if (refusal !== undefined) await this.cancel(refusal);
+    } finally {
+      await lock.release();
+    }
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
   }
 
@@ -128,19 +130,6 @@ export class QuorumRecovery {
     this.isRecovering = false;
     this.#obeysFlag = false;
     this.#terms = undefined;
-  }
-
-  /** Lets the member, which has not started, disregard the witness's current fence: an operator has chosen its history. */
-  overruleFence(): Promise<void> {
-    const { ports, options } = this.#parts;
-    return this.#whileLocked(() => overruleFence(ports, options));
-  }
-
-  /** Runs `work` once the data directory is free. Another process on this directory may be carrying out a recovery. */
-  async #whileLocked(work: () => Promise<void>): Promise<void> {
-    const { ports, options } = this.#parts;
-    const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
-    await work().finally(() => lock.release());
   }
 
   /** Returns the reason why the recovery request must be refused. If it is acceptable, sets the `RecoveryTerms` and returns undefined. */

@@ -7,6 +7,7 @@
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
+import { memberPaths } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
 import { consultBackup } from "./consult-backup.ts";
@@ -20,7 +21,7 @@ import {
   withWitness,
 } from "./consult-witness.ts";
 import { looksLikeDrill } from "./drill.ts";
-import { storePendingFence } from "./pending-fence.ts";
+import { dropPendingFences, storePendingFence } from "./pending-fence.ts";
 import { lossLevels, planRecovery } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
 import type { Survivor } from "./survivor.ts";
@@ -55,7 +56,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (target !== undefined) log.info("consulting the witness before the quorum recovery");
   const [backup, witness] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),
-    target && consultWitness(ports, target, { hasMoved, stoppedTokens: request?.stoppedTokens }),
+    target && consultWitness(ports, survivor, { hasMoved, stoppedTokens: request?.stoppedTokens }),
   ]);
   const activity = witness instanceof Error ? undefined : witness;
   const isDrill = request?.isDrill === true || (mayBeDrill && activity !== undefined && looksLikeDrill(activity));
@@ -63,7 +64,10 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const plan = planRecovery(survivor, { witness, backup, isDrill, acceptsLoss });
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
-  if (isDrill) return { loss: "unknown" };
+  if (isDrill) {
+    await dropPendingFences(ports.disk, memberPaths(survivor).member);
+    return { loss: "unknown" };
+  }
 
   const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
   if (isWorse && !acceptsLoss)

@@ -21,7 +21,7 @@ export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "ran
   readonly witness?: WitnessOptions | undefined;
 }
 
-/** A survivor's witness, and what the survivor knew of its cluster before the recovery. */
+/** A survivor's witness, with the state of the survivor that is needed to consult and fence it. */
 export interface WitnessTarget {
   readonly witnessId: bigint;
   readonly url: string;
@@ -29,11 +29,8 @@ export interface WitnessTarget {
   readonly epoch: number;
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  readonly voterIds: readonly bigint[];
   /** The folder `member` of the data directory. */
   readonly memberDir: string;
-  /** The file with the survivor's tokens for this witness, if it is not the usual one. */
-  readonly tokenPath?: string;
 }
 
 /** The members' witness tokens, by hexadecimal member ID. A member's token changes for as long as it runs. */
@@ -62,7 +59,7 @@ export interface Consultation {
 
 /** Returns the survivor's witness, or undefined if it has none. */
 export function targetOf(survivor: Survivor): WitnessTarget | undefined {
-  const { witness, clusterId, memberId, membership, commit } = survivor;
+  const { witness, clusterId, memberId, commit } = survivor;
   if (witness === undefined) return undefined;
 
   return {
@@ -73,27 +70,30 @@ export function targetOf(survivor: Survivor): WitnessTarget | undefined {
     epoch: witness.epoch || commit,
     clusterId,
     memberId,
-    voterIds: membership.voters.map(({ id }) => id),
     memberDir: memberPaths(survivor).member,
   };
 }
 
 /**
- * Returns the evidence in a witness. If the cluster could be serving without the survivor, watches the members' tokens for up to
- * `signOfLifeMs` to see whether it is.
+ * Returns the evidence in the survivor's witness, or undefined if it has none. If the cluster could be serving without the survivor,
+ * watches the members' tokens for up to `signOfLifeMs` to see whether it is.
  */
-export function consultWitness(
+export async function consultWitness(
   ports: RecoveryPorts,
-  target: WitnessTarget,
+  survivor: Survivor,
   { hasMoved = false, stoppedTokens }: Consultation = {},
-): Promise<WitnessFinding> {
-  const { clock } = ports;
-  const { memberId, voterIds } = target;
+): Promise<WitnessFinding | undefined> {
+  const target = targetOf(survivor);
+  if (target === undefined) return undefined;
 
-  return withWitness(ports, target, async (witness) => {
+  const { clock } = ports;
+  const { memberId, membership } = survivor;
+  const voterIds = membership.voters.map(({ id }) => id);
+
+  return await withWitness(ports, target, async (witness) => {
     const first = await witness.consult();
     const others = voterIds.filter((id) => id !== memberId);
-    if (!hasMoved && !first.isCopy && first.holderId === undefined && !isMajority(others, target))
+    if (!hasMoved && !first.isCopy && first.holderId === undefined && !isMajority(others, survivor))
       return { ...first, running: [], mayBeServing: false, stoppedTokens: undefined };
 
     const ids = [...new Set([...voterIds, memberId, first.holderId ?? memberId])];
@@ -107,8 +107,8 @@ export function consultWitness(
 
       const isStopped = (key: string) => tokens[key] === before[key];
       const renewing = ids.filter((id) => !isStopped(formatId(id)));
-      const running = runningMembers(target, { first, evidence, renewing });
-      const activity = { ...evidence, running, mayBeServing: mayServe(target, { evidence, running }) };
+      const running = runningMembers(survivor, { first, evidence, renewing });
+      const activity = { ...evidence, running, mayBeServing: mayServe(survivor, { evidence, running }) };
       if (activity.mayBeServing) return { ...activity, stoppedTokens: undefined };
 
       const stopped = Object.entries(tokens).filter(([key]) => isStopped(key));
@@ -120,7 +120,7 @@ export function consultWitness(
 /** Runs `use` on a survivor's witness. Returns the error if the store fails. */
 export async function withWitness<Result>(
   { witness: access, disk, random }: RecoveryPorts,
-  { url, witnessId, clusterId, memberId, memberDir, tokenPath, epoch }: WitnessTarget,
+  { url, witnessId, clusterId, memberId, memberDir, epoch }: WitnessTarget,
   use: (witness: WitnessFence) => Promise<Result>,
 ): Promise<Result | Error> {
   if (access === undefined) return new Error("this process has no access to stores");
@@ -128,7 +128,7 @@ export async function withWitness<Result>(
   try {
     const store = await access.open(url);
     const place = { store, random, witnessId, clusterId, memberId };
-    return await use(new WitnessFence(place, { disk, memberDir, tokenPath, epoch })).finally(() => store.close());
+    return await use(new WitnessFence(place, { disk, memberDir, epoch })).finally(() => store.close());
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     return error as Error;
@@ -141,7 +141,7 @@ async function readTokens(witness: WitnessFence, ids: readonly bigint[]): Promis
 
 /** Returns the members that have renewed their token, or have written the record between `first` and `evidence`. */
 function runningMembers(
-  { memberId }: WitnessTarget,
+  { memberId }: Survivor,
   { first, evidence, renewing }: { first: WitnessEvidence; evidence: WitnessEvidence; renewing: readonly bigint[] },
 ): bigint[] {
   const { payload, record, isCopy } = evidence;
@@ -152,16 +152,16 @@ function runningMembers(
 }
 
 function mayServe(
-  target: WitnessTarget,
+  survivor: Survivor,
   { evidence: { holderId, isCopy }, running }: { evidence: WitnessEvidence; running: readonly bigint[] },
 ): boolean {
-  if (isMajority(running, target) || running.includes(target.memberId)) return true;
+  if (isMajority(running, survivor) || running.includes(survivor.memberId)) return true;
   if (holderId !== undefined) return running.includes(holderId);
 
   // The original of a copy may be running without access to the witness, and complete the others' quorum.
   return isCopy && running.length > 0;
 }
 
-function isMajority(ids: readonly bigint[], { voterIds }: WitnessTarget): boolean {
-  return 2 * ids.length > voterIds.length;
+function isMajority(ids: readonly bigint[], { membership }: Survivor): boolean {
+  return 2 * ids.length > membership.voters.length;
 }

@@ -1,5 +1,4 @@
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
-export { overruleFence } from "./overrule-fence.ts";
 export { resumePendingFences } from "./pending-fence.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export { type RecoveryRequest, readRequest, recordLocations, removeRequest, writeRequest } from "./recovery-files.ts";

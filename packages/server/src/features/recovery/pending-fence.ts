@@ -1,24 +1,13 @@
 /**
  * Fences a witness that was unreachable during a quorum recovery, however many restarts later it returns. Until then, the old
- * members could lead with it. Each pending fence is two files in `member/pending-fences`:
- *
- *   <witness ID>.json     the witness, the old cluster, and the generation that the recovery began
- *   <witness ID>.token    a copy of the survivor's tokens, because a new witness replaces the original file
+ * members could lead with it. Each pending fence is a file `member/pending-fences/<witness ID>.json`.
  */
-import { isFenced } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
-import { type Member, memberPaths } from "../../member/index.ts";
+import { catchUp, type Member, memberPaths } from "../../member/index.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
-import { tokenPathIn } from "../witness/index.ts";
-import {
-  consultWitness,
-  type RecoveryPorts,
-  signOfLifeMs,
-  type WitnessTarget,
-  withWitness,
-} from "./consult-witness.ts";
-import { looksLikeDrill } from "./drill.ts";
+import type { WitnessFence } from "../witness/index.ts";
+import { type RecoveryPorts, signOfLifeMs, type WitnessTarget, withWitness } from "./consult-witness.ts";
 import { objectIn } from "./recovery-files.ts";
 
 /** A fence that a recovery could not write. */
@@ -26,22 +15,30 @@ export interface PendingFence {
   readonly target: WitnessTarget;
   /** The generation that the recovery begins. The fence is void without it, because the recovery was canceled. */
   readonly generationId: bigint;
-  /** Whether the recovery was `--force-new-cluster` at a new address, which the witness may still show to be a drill. */
+  /** Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out to run. */
   readonly mayBeDrill: boolean;
+}
+
+/** A pending fence, its file, and the running member that retries it. */
+interface Retry extends PendingFence {
+  readonly path: string;
+  readonly member: Member;
 }
 
 /** Stores a pending fence durably. */
 export async function storePendingFence(disk: Disk, { target, generationId, mayBeDrill }: PendingFence): Promise<void> {
-  const { memberDir, url, epoch, voterIds } = target;
-  const stem = `${folderIn(memberDir)}/${formatId(target.witnessId)}`;
+  const { memberDir, witnessId, url, epoch } = target;
   await disk.mkdir(folderIn(memberDir));
   await disk.syncDirectory(memberDir);
 
-  const tokens = (await readTextFile(disk, tokenPathIn(memberDir))) ?? "";
-  await replaceTextFile(disk, { path: `${stem}.token`, text: tokens });
+  const text = `${JSON.stringify({ url, epoch, generation: formatId(generationId), mayBeDrill })}\n`;
+  await replaceTextFile(disk, { path: `${folderIn(memberDir)}/${formatId(witnessId)}.json`, text });
+}
 
-  const fields = { url, epoch, voters: voterIds.map(formatId), generation: formatId(generationId), mayBeDrill };
-  await replaceTextFile(disk, { path: `${stem}.json`, text: `${JSON.stringify(fields)}\n` });
+/** Durably removes all pending fences from the folder `member` of a data directory. */
+export async function dropPendingFences(disk: Disk, memberDir: string): Promise<void> {
+  await disk.remove(folderIn(memberDir));
+  await disk.syncDirectory(memberDir);
 }
 
 /** Starts to retry the pending fences of a running member in the background, until they are settled or the member stops. */
@@ -51,51 +48,66 @@ export async function resumePendingFences(ports: RecoveryPorts, member: Member):
   if ((await disk.stat(folder)) === undefined) return;
 
   for (const name of await disk.readdir(folder)) {
-    if (!name.endsWith(".json")) continue;
+    const witnessId = name.endsWith(".json") ? parseId(name.slice(0, -".json".length)) : undefined;
+    if (witnessId === undefined) continue;
 
-    const stem = `${folder}/${name.slice(0, -".json".length)}`;
-    const pending = await readPendingFence(member, stem);
-    if (pending === undefined) log.error("ignored a malformed pending fence", { path: `${stem}.json` });
-    else void settle(ports, { member, pending, stem }).catch((error: Error) => member.fail(error));
+    const path = `${folder}/${name}`;
+    const pending = decodePendingFence(member, { witnessId, text: (await readTextFile(disk, path)) ?? "" });
+    if (pending === undefined) log.error("ignored a malformed pending fence", { path });
+    else void settle(ports, { ...pending, path, member }).catch((error: Error) => member.fail(error));
   }
 }
 
-async function readPendingFence(member: Member, stem: string): Promise<PendingFence | undefined> {
-  const { ports, options, clusterId, memberId } = member;
-  const fields = objectIn((await readTextFile(ports.disk, `${stem}.json`)) ?? "") ?? {};
-  const { url, epoch, voters, generation, mayBeDrill } = fields;
-  if (typeof url !== "string" || typeof epoch !== "number" || !Array.isArray(voters)) return undefined;
+function decodePendingFence(
+  { options, clusterId, memberId }: Member,
+  { witnessId, text }: { readonly witnessId: bigint; readonly text: string },
+): PendingFence | undefined {
+  const { url, epoch, generation, mayBeDrill } = objectIn(text) ?? {};
+  const generationId = typeof generation === "string" ? parseId(generation) : undefined;
+  if (typeof url !== "string" || typeof epoch !== "number" || generationId === undefined) return undefined;
 
-  const witnessId = parseId(stem.slice(stem.lastIndexOf("/") + 1));
-  const generationId = parseId(String(generation));
-  if (witnessId === undefined || generationId === undefined) return undefined;
-
-  const voterIds = voters.flatMap((id) => parseId(String(id)) ?? []);
-  const files = { memberDir: memberPaths(options).member, tokenPath: `${stem}.token` };
-  const target = { witnessId, url, epoch, clusterId, memberId, voterIds, ...files };
+  const target = { witnessId, url, epoch, clusterId, memberId, memberDir: memberPaths(options).member };
   return { target, generationId, mayBeDrill: mayBeDrill === true };
 }
 
-/** Retries a pending fence, and removes its files once it is written or void. */
-async function settle(
-  ports: RecoveryPorts,
-  { member, pending, stem }: { readonly member: Member; readonly pending: PendingFence; readonly stem: string },
-): Promise<void> {
-  const { clock, disk, log } = ports;
-  const { lifetime, membership, options } = member;
-  const { url } = pending.target;
-  const path = `${stem}.json`;
+/** Retries a pending fence, and removes its file once it is written or void. */
+async function settle(ports: RecoveryPorts, retry: Retry): Promise<void> {
+  const { path, member } = retry;
+  if (await hasRecovered(retry)) await keepTrying(ports, retry);
+  if (member.lifetime.isOver) return;
 
-  // The recovery's entry may still have to be applied. A member that serves without it has canceled the recovery.
-  const hasRecovered = () => membership.generations.some(({ id }) => id === pending.generationId);
-  while (!lifetime.isOver && !hasRecovered() && !member.serving) await waitMs(clock, options.heartbeatMs);
+  await ports.disk.remove(path).catch((error: Error) => {
+    if (!(error instanceof DiskError)) throw error;
+    ports.log.warn("failed to remove a pending fence", { path, error: error.message });
+  });
+}
 
-  for (let attempt = 0; !lifetime.isOver && hasRecovered(); attempt++) {
-    const outcome = await tryFence(ports, pending);
-    if (!(outcome instanceof Error)) {
-      log.info(outcome, { url });
-      break;
-    }
+/** Resolves with whether the recovery took place. The member may still have to apply its entry, so it must catch up to rule that out. */
+async function hasRecovered({ member, generationId }: Retry): Promise<boolean> {
+  const { ports, options, lifetime, membership } = member;
+  const isApplied = () => membership.generations.some(({ id }) => id === generationId);
+
+  while (!lifetime.isOver && !isApplied()) {
+    if (member.serving && (await catchUp(member)) === undefined) break;
+    if (!lifetime.isOver) await waitMs(ports.clock, options.heartbeatMs);
+  }
+  return isApplied();
+}
+
+/** Tries to fence the witness until it needs no further attempt, or the member stops. */
+async function keepTrying(ports: RecoveryPorts, retry: Retry): Promise<void> {
+  const { clock, log } = ports;
+  const { member, target, path } = retry;
+  const { url } = target;
+
+  for (let attempt = 0; !member.lifetime.isOver; attempt++) {
+    const outcome = await withWitness(ports, target, (witness) => tryFence(witness, retry));
+    if (member.lifetime.isOver) return;
+    if (outcome === "fenced") return log.info("fenced the old witness", { url });
+    if (outcome === "drill")
+      return log.warn("did not fence the witness: the original member is running, so this recovery is a drill", {
+        url,
+      });
 
     if (attempt === 0)
       log.warn("cannot fence the old witness, so old members could lead; will retry", {
@@ -105,31 +117,19 @@ async function settle(
       });
     await waitMs(clock, signOfLifeMs);
   }
-  if (lifetime.isOver) return;
-
-  try {
-    await disk.remove(path);
-    await disk.remove(`${stem}.token`);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    log.warn("failed to remove a pending fence", { path, error: error.message });
-  }
 }
 
-/** Returns the message to log if the witness needs no further attempt, or else the reason why this attempt has failed. */
-async function tryFence(ports: RecoveryPorts, { target, mayBeDrill }: PendingFence): Promise<string | Error> {
-  const activity = mayBeDrill ? await consultWitness(ports, target, { hasMoved: true }) : undefined;
-  if (activity instanceof Error) return activity;
-  if (activity !== undefined && looksLikeDrill(activity))
-    return "left the witness to the original cluster, which is running: this recovery is a drill";
+async function tryFence(witness: WitnessFence, { member, mayBeDrill }: Retry): Promise<"fenced" | "drill" | Error> {
+  const { ports, lifetime, memberId } = member;
+  if (mayBeDrill) {
+    const token = await witness.tokenOf(memberId);
+    if (!lifetime.isOver) await waitMs(ports.clock, signOfLifeMs);
+    if ((await witness.tokenOf(memberId)) !== token) return "drill";
+  }
 
-  return withWitness(ports, target, async (witness) => {
-    const evidence = activity ?? (await witness.consult());
-    if (isFenced(evidence.record)) return "the old witness is already fenced";
-    return (await witness.fence(evidence))
-      ? "fenced the old witness"
-      : new Error("another member is using the witness");
-  });
+  const evidence = await witness.consult();
+  if (lifetime.isOver) return new Error("the member has stopped");
+  return (await witness.fence(evidence)) ? "fenced" : new Error("another member is using the witness");
 }
 
 function folderIn(memberDir: string): string {

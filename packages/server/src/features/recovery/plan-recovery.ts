@@ -104,7 +104,7 @@ function refusalOf(survivor: Survivor, { witness, acceptsLoss, isDrill }: Findin
 function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): string {
   if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
-    return `cannot be read (${witness.message}). Make sure that no other member is running. It is fenced when it returns.`;
+    return `cannot be read (${witness.message}). Make sure that no other member is running. The survivor keeps trying to fence it.`;
   if (witness.rivalId !== undefined) return `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}.`;
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";

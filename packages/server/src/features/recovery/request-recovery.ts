@@ -4,7 +4,7 @@ import type { ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts, targetOf } from "./consult-witness.ts";
+import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
@@ -87,11 +87,10 @@ interface Intent {
 }
 
 async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, backupUrl }: Intent): Promise<Prepared> {
-  const target = isDrill ? undefined : targetOf(survivor);
   const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
   const [backup, witness] = await Promise.all([
     consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
-    target && consultWitness(ports, target),
+    isDrill ? undefined : consultWitness(ports, survivor),
   ]);
 
   const plan = planRecovery(survivor, { witness, backup, acceptsLoss, isDrill });

@@ -2,17 +2,19 @@
  * Keeps the members that a quorum recovery has left behind from serving beside the recovered cluster (ADR 0033), even if they cannot
  * reach that cluster. The fence in the witness record is their evidence.
  *
- * Invariant: a voter that has read a fence takes no part in elections, and stops if it has a leader, until an operator overrules the
- * fence.
+ * Invariant: a voter that has read a fence takes no part in elections, and stops if its cluster still uses that witness and could
+ * serve, until an operator overrules the fence.
  */
-import { type Message, MessageType } from "@etcd-ts/raft";
-import type { Member } from "../../member/index.ts";
+import { decodeWitnessRecord, type Message, MessageType } from "@etcd-ts/raft";
+import { catchUp, type Member, recordAction } from "../../member/index.ts";
+import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { connectedVoters } from "./witness-peers.ts";
 
 /** How long after its last quorum a member still counts as part of it. The members read the fence up to one check (10 s) apart. */
 const quorumMemoryMs = 15_000;
+const replaceRetryMs = 10_000;
 
 const electionTypes: readonly MessageType[] = [
   MessageType.preVote,
@@ -21,20 +23,31 @@ const electionTypes: readonly MessageType[] = [
   MessageType.voteResp,
 ];
 
+/** The guard's access to the member's witness. */
+export interface FenceGuardParts {
+  /** Returns the monitor of the current witness, if there is one. */
+  monitor(): WitnessMonitor | undefined;
+  /** Sets a new witness, like `etcdctl witness set`. */
+  setWitness(url: string): Promise<void>;
+}
+
 /**
  * Acts on the fence for one member. A member that could serve stops and waits for an operator. A minority keeps running, so that it
- * can follow the recovered cluster by itself when it meets it.
+ * can follow the recovered cluster by itself when it meets it. A leader that has overruled the fence replaces the witness.
  */
 export class FenceGuard {
   readonly #member: Member;
-  readonly #monitor: () => WitnessMonitor | undefined;
+  readonly #parts: FenceGuardParts;
   /** The last time at which this member had a leader, or was connected to a majority. */
   #quorumMs = Number.NEGATIVE_INFINITY;
+  /** When this member stops, unless it has a leader by then. */
   #stopsAtMs = Number.POSITIVE_INFINITY;
+  #isCatchingUp = false;
+  #replacesAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(member: Member, monitor: () => WitnessMonitor | undefined) {
+  constructor(member: Member, parts: FenceGuardParts) {
     this.#member = member;
-    this.#monitor = monitor;
+    this.#parts = parts;
   }
 
   /** Returns whether a peer's message may be passed to the Raft core. */
@@ -45,37 +58,77 @@ export class FenceGuard {
   /** Stops the member if the witness is fenced, and the member is part of a quorum or was a moment ago. */
   tick(): void {
     const member = this.#member;
-    if (this.#monitor() === undefined) return;
+    const monitor = this.#parts.monitor();
+    if (monitor === undefined) return;
 
     const nowMs = member.ports.clock.nowMs();
     const hasLeader = member.leaderId !== 0n;
     if (hasLeader || 2 * (connectedVoters(member).length + 1) > member.membership.voters.length) this.#quorumMs = nowMs;
+    if (monitor.fence?.isVoid === true && member.isLeader && nowMs >= this.#replacesAtMs) void this.#replace(monitor);
 
-    const fence = this.#fence();
+    if (this.#fence() === undefined) this.#stopsAtMs = Number.POSITIVE_INFINITY;
+    else if (member.isLeader) this.#stop();
+    else if (hasLeader) void this.#stopOnceCaughtUp();
+    else this.#stopWithMajority(nowMs);
+  }
+
+  /** Catches up before it stops a follower, because the leader may have overruled the fence and replaced the witness. */
+  async #stopOnceCaughtUp(): Promise<void> {
+    if (this.#isCatchingUp) return;
+
+    this.#isCatchingUp = true;
+    const failure = await catchUp(this.#member);
+    this.#isCatchingUp = false;
+    if (failure === undefined) this.#stop();
+  }
+
+  /** Without a leader nothing commits, so stays connected until the others have noticed the majority too. Then all of them wait. */
+  #stopWithMajority(nowMs: number): void {
+    if (nowMs < this.#quorumMs + quorumMemoryMs)
+      this.#stopsAtMs = Math.min(this.#stopsAtMs, nowMs + this.#member.options.electionMs);
+    if (nowMs >= this.#stopsAtMs) this.#stop();
+  }
+
+  #stop(): void {
+    const member = this.#member;
+    const fence = member.lifetime.isOver ? undefined : this.#fence();
     if (fence === undefined) return;
 
-    // Without a leader nothing commits, so stay connected until the others have noticed the majority too. Then all of them wait.
-    if (nowMs < this.#quorumMs + quorumMemoryMs)
-      this.#stopsAtMs = Math.min(this.#stopsAtMs, hasLeader ? nowMs : nowMs + member.options.electionMs);
-    if (nowMs < this.#stopsAtMs) return;
-
+    const survivor = survivorName(member, decodeWitnessRecord(fence)!);
     member.events.superseded.emit({
       code: "fenced",
       reason:
-        `a quorum recovery on ${survivorName(member, fence)} has fenced the witness, so the recovered cluster may be serving; ` +
+        `a quorum recovery on ${survivor} has fenced the witness, so the recovered cluster may be serving; ` +
         "save this member's keys with etcdutl export, then join that cluster with etcdutl rejoin; or to keep this history, make " +
         "sure that no recovered member runs again, then run etcdutl rejoin --keep-data if the remaining members are a majority, " +
         "or else etcdutl recover-quorum --accept-data-loss here (docs/disaster-recovery.md)",
       loses: "the writes that the recovered member lacks, which are set aside in this data directory",
       mayKeepData: true,
+      fence: fenceText(fence),
     });
   }
 
-  #fence(): WitnessMonitor["fence"] {
+  /** Sets a new witness in the same store. The fenced one grants no vote, and would stop every member that joins. */
+  async #replace({ setting }: WitnessMonitor): Promise<void> {
+    const member = this.#member;
+    this.#replacesAtMs = Number.POSITIVE_INFINITY;
+
+    const error = await this.#parts.setWitness(setting.url).then(
+      () => undefined,
+      (failure: Error) => failure,
+    );
+    this.#replacesAtMs = member.ports.clock.nowMs() + replaceRetryMs;
+    if (!member.lifetime.isOver)
+      recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
+  }
+
+  /** Returns the fence that applies to this member, if any. */
+  #fence(): Uint8Array | undefined {
     const { membership, memberId } = this.#member;
-    const fence = this.#monitor()?.fence;
+    const fence = this.#parts.monitor()?.fence;
+    if (fence === undefined || fence.isVoid) return undefined;
 
     // A member that joins the recovered cluster also finds the fence while it replays the old log, in which it is not a voter.
-    return fence !== undefined && membership.voters.some(({ id }) => id === memberId) ? fence : undefined;
+    return membership.voters.some(({ id }) => id === memberId) ? fence.payload : undefined;
   }
 }

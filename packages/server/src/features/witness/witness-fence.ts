@@ -1,9 +1,6 @@
 /**
  * Lets a quorum recovery (ADR 0033) find out from the witness whether another member has committed alone, and then fence the
- * witness. A data directory remembers two fences:
- *
- *   member/witness-fence              the last one that it has tried to write
- *   member/witness-fence-overruled    the last one that an operator has overruled on it
+ * witness.
  *
  * Invariants: the fence replaces only the record that was consulted, and only the data directory that wrote a fence takes it for
  * its own.
@@ -17,9 +14,10 @@ import {
 } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
-import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { DiskError } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { CloneGuard, tokenPathIn } from "./clone-guard.ts";
+import { CloneGuard } from "./clone-guard.ts";
+import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./fence-files.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
@@ -40,33 +38,21 @@ export interface WitnessEvidence {
   readonly rivalId: bigint | undefined;
 }
 
-/** The data directory of the member that consults a witness. */
-interface SurvivorFiles {
-  readonly disk: Disk;
-  /** The folder `member` of the data directory. */
-  readonly memberDir: string;
-  /** The file with the member's tokens for this witness, if it is not the usual one. */
-  readonly tokenPath?: string | undefined;
-  /** The witness epoch at the end of the member's Raft log. */
-  readonly epoch: number;
-}
-
 /** A stopped member's access to its witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
 export class WitnessFence {
   readonly #place: WitnessPlace;
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
   readonly #survivor: { readonly from: bigint; readonly epoch: number };
-  readonly #disk: Disk;
-  readonly #paths: ReturnType<typeof fencePathsIn>;
+  readonly #folder: MemberFolder;
 
-  constructor(place: WitnessPlace, { disk, memberDir, tokenPath = tokenPathIn(memberDir), epoch }: SurvivorFiles) {
+  /** `epoch` is the witness epoch at the end of the member's Raft log. */
+  constructor(place: WitnessPlace, { disk, memberDir, epoch }: MemberFolder & { readonly epoch: number }) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
-    this.#guard = new CloneGuard(place, { disk, path: tokenPath });
+    this.#guard = new CloneGuard(place, { disk, path: `${memberDir}/witness-token` });
     this.#survivor = { from: place.memberId, epoch };
-    this.#disk = disk;
-    this.#paths = fencePathsIn(memberDir);
+    this.#folder = { disk, memberDir };
   }
 
   /** Reads the record and the tokens. Writes nothing. */
@@ -79,7 +65,7 @@ export class WitnessFence {
     const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
     const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holderId: undefined, rivalId: undefined };
     if (isFenced(record)) {
-      const isOwn = (await readTextFile(this.#disk, this.#paths.own)) === fenceText(payload);
+      const isOwn = (await readOwnFences(this.#folder)).includes(fenceText(payload));
       return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer };
     }
     return mayLack ? { ...evidence, holderId: record.writer } : evidence;
@@ -91,28 +77,22 @@ export class WitnessFence {
     return new TextDecoder().decode(stored?.bytes);
   }
 
-  /** Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`. */
+  /**
+   * Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`.
+   * An earlier fence is replaced, because members may have overruled it.
+   */
   async fence({ payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence): Promise<boolean> {
-    if (isFenced(record) && rivalId === undefined) return true;
-
     const { memberId, random } = this.#place;
     const fenced = fenceWitness(record, { from: memberId, mayLack, nonce: random.below(2 ** 32) });
+    const own = isFenced(record) && rivalId === undefined ? [payload, fenced] : [fenced];
+
     // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs --accept-data-loss.
-    await replaceTextFile(this.#disk, { path: this.#paths.own, text: fenceText(fenced) }).catch((error: Error) => {
+    await writeOwnFences(this.#folder, own.map(fenceText)).catch((error: Error) => {
       if (!(error instanceof DiskError)) throw error;
     });
 
     const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
     return equalBytes(stored, fenced);
-  }
-
-  /** Makes this data directory disregard the current fence. Returns false if the witness is not fenced. */
-  async overrule(): Promise<boolean> {
-    const payload = await this.#record.read();
-    if (!isFence(payload)) return false;
-
-    await replaceTextFile(this.#disk, { path: this.#paths.overruled, text: fenceText(payload) });
-    return true;
   }
 }
 
@@ -122,28 +102,10 @@ export function isFence(payload: Uint8Array): boolean {
   return record !== undefined && isFenced(record);
 }
 
-/**
- * Returns a test for the fences that do not stop the member in `memberDir`: an overruled one, and its own. After its own, the member
- * has either dropped the witness, or canceled the recovery.
- */
-export async function readDisregardedFences(disk: Disk, memberDir: string): Promise<(fence: Uint8Array) => boolean> {
-  const { own, overruled } = fencePathsIn(memberDir);
-  const texts = [await readTextFile(disk, own), await readTextFile(disk, overruled)];
-  return (fence) => texts.includes(fenceText(fence));
-}
-
 /** Returns the name of the member whose quorum recovery has written a fence, for the messages of `member`. */
 export function survivorName({ memberId, membership }: Member, { writer }: State): string {
   if (writer === memberId) return "a copy of this member's data";
   return `member ${membership.member(writer)?.name || formatId(writer)}`;
-}
-
-function fencePathsIn(memberDir: string) {
-  return { own: `${memberDir}/witness-fence`, overruled: `${memberDir}/witness-fence-overruled` };
-}
-
-function fenceText(payload: Uint8Array): string {
-  return `${payload.join(" ")}\n`;
 }
 
 /** Returns whether the store has a token that this data directory does not know. Rejects if the token cannot be read. */

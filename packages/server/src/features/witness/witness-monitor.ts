@@ -9,10 +9,10 @@ import { type Member, memberPaths, type WitnessLink } from "../../member/index.t
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { checkedStep } from "./checked-step.ts";
-import { tokenPathIn } from "./clone-guard.ts";
+import { fenceText, readVoidFences } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
-import { readDisregardedFences, survivorName } from "./witness-fence.ts";
+import { survivorName } from "./witness-fence.ts";
 import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
@@ -35,7 +35,7 @@ interface Connection {
   readonly store: WitnessStore;
   readonly client: WitnessClient;
   readonly comparison: StoreComparison;
-  isDisregarded(fence: Uint8Array): boolean;
+  readonly voidFences: readonly string[];
 }
 
 /** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
@@ -93,10 +93,11 @@ export class WitnessMonitor {
     return this.#hasPassed && this.#connection?.comparison.problem === undefined;
   }
 
-  /** The fence that this member has read, unless it is the member's own or an operator has overruled it. */
-  get fence(): WitnessRecord | undefined {
-    const fence = this.#connection?.client.fence;
-    return fence === undefined || this.#connection?.isDisregarded(fence) ? undefined : decodeWitnessRecord(fence);
+  /** The last fence that this member has read. It is void if it is the member's own, or an operator has overruled it. */
+  get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean } | undefined {
+    const connection = this.#connection;
+    const payload = connection?.client.fence;
+    return connection && payload && { payload, isVoid: connection.voidFences.includes(fenceText(payload)) };
   }
 
   /** Starts a check if one is due. */
@@ -239,14 +240,14 @@ export class WitnessMonitor {
     const member = this.#member;
     const { disk } = member.ports;
     const memberDir = memberPaths(member.options).member;
-    const isDisregarded = await readDisregardedFences(disk, memberDir);
+    const voidFences = await readVoidFences({ disk, memberDir });
 
     const store = await this.#open(this.setting.url);
     const place = placeOf(member, { store, witnessId: this.setting.id });
     try {
       const comparison = await StoreComparison.open(member, place);
-      const client = new WitnessClient(place, { disk, path: tokenPathIn(memberDir) });
-      this.#connection = { store, client, comparison, isDisregarded };
+      const client = new WitnessClient(place, { disk, path: `${memberDir}/witness-token` });
+      this.#connection = { store, client, comparison, voidFences };
       return this.#connection;
     } catch (error) {
       store.close();

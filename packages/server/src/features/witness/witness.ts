@@ -31,6 +31,13 @@ export interface WitnessOptions {
   readonly url?: string | undefined;
 }
 
+interface SetOptions {
+  /** Whether to set the witness only if the cluster has never had one. */
+  readonly onlyFirst: boolean;
+  /** Whether it replaces a witness in the same store. Members that are down need not confirm again that they support one. */
+  readonly isRenewal?: boolean;
+}
+
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
 
 /** The service that manages the witness of a member's cluster. While no witness is set, it only tries to set that of `--witness-url`. */
@@ -45,12 +52,15 @@ export class Witness implements Service {
   readonly #readiness: WitnessReadiness;
   readonly #holderGuard: HolderGuard | undefined;
   readonly #fenceGuard: FenceGuard;
+  /** Whether the member is forcing a new cluster, and may not have applied the removal of the old witness yet. */
+  #isForcing: boolean;
   #isSetting = false;
 
   constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
     this.#member = member;
     this.#link = member.cluster.witness;
     this.#open = open;
+    this.#isForcing = member.options.forceNewCluster === true;
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
@@ -67,7 +77,10 @@ export class Witness implements Service {
       { timeoutMsMin: updateTimeoutMs },
     );
     this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
-    this.#fenceGuard = new FenceGuard(member, () => this.#follow());
+    this.#fenceGuard = new FenceGuard(member, {
+      monitor: () => this.#follow(),
+      setWitness: (at) => this.#set(this.#newSetting(at), { onlyFirst: false, isRenewal: true }),
+    });
     if (this.#link !== undefined)
       this.#link.admits = (message) => this.#fenceGuard.admits(message) && this.#holderGuard?.admits(message) !== false;
 
@@ -193,12 +206,12 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  async #set(setting: WitnessSetting, options: { onlyFirst: boolean }): Promise<void> {
+  async #set(setting: WitnessSetting, { onlyFirst, isRenewal = false }: SetOptions): Promise<void> {
     const member = this.#member;
     const link = this.#linkForChange();
     if (setting.url.length > urlLengthMax) throw refused(`the URL is longer than ${urlLengthMax} characters`);
     if (member.isReadOnly) throw refused("the cluster is a replica; set its witness after the promotion");
-    const refusal = member.refusalOfExtension(kind);
+    const refusal = isRenewal ? undefined : member.refusalOfExtension(kind);
     if (refusal !== undefined) throw refusal;
     const store = await this.#open(setting.url);
     try {
@@ -208,7 +221,7 @@ export class Witness implements Service {
     } finally {
       store.close();
     }
-    const failure = await link.set(setting, options);
+    const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;
   }
 
@@ -229,8 +242,10 @@ export class Witness implements Service {
 
   /** Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old monitor. */
   #follow(): WitnessMonitor | undefined {
+    // A copy for a drill must not check the old witness, because that would replace the original's token.
+    this.#isForcing &&= this.#member.leaderId === 0n;
     const link = this.#link;
-    const setting = link?.setting;
+    const setting = this.#isForcing ? undefined : link?.setting;
     if (setting?.id === this.#monitor?.setting.id) return this.#monitor;
     this.#monitor?.close();
     this.#monitor = link && setting && new WitnessMonitor(this.#member, { setting, link, open: this.#open });

@@ -43,7 +43,7 @@ export interface WitnessLinkParts {
 
 /** A member's view of its cluster's witness. */
 export class WitnessLink {
-  /** Returns whether a peer's message may be passed to the Raft core. It is consulted only while the witness counts in quorums. */
+  /** Returns whether a peer's message may be passed to the Raft core. It is consulted only while a witness is set. */
   admits: (message: Message) => boolean = () => true;
   readonly #parts: WitnessLinkParts;
   readonly #timeouts = new Set<Timer>();
@@ -83,7 +83,7 @@ export class WitnessLink {
 
   /** Returns the messages that Raft may receive. */
   filter(messages: readonly Message[]): readonly Message[] {
-    return this.epoch === 0 ? messages : messages.filter(this.admits);
+    return this.setting === undefined ? messages : messages.filter(this.admits);
   }
 
   /** Sets the function that updates the witness record, and its minimum timeout. Every witness request fails until this is called. */
