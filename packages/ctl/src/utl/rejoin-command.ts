@@ -28,8 +28,13 @@ export const rejoinCommand: Command<UtlSession> = {
       throw new ExitError(exitCodes.error, error.message);
     });
 
-    const next = keepsData ? "starts on this data" : "moves its data to a folder removed-* and joins as a new member";
+    if (keepsData)
+      return shell.out(
+        "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n",
+      );
+
+    const next = "moves its data to a folder removed-* and joins as a new member";
     shell.out(`Quarantined because ${reason}.\nThe member ${next}. Start it if it is stopped.\n`);
-    if (!keepsData && loses !== "") shell.out(`The cluster does not get: ${loses}.\n`);
+    if (loses !== "") shell.out(`The cluster does not get: ${loses}.\n`);
   },
 };

@@ -20,6 +20,7 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
+import { pendingFenceProblems } from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
 import { Witness, type WitnessOptions } from "./witness/index.ts";
 
@@ -86,6 +87,7 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const doctor = new Doctor(member, ports.peerClient);
   doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
   doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
+  doctor.addCheck("members", async () => ({ problems: await pendingFenceProblems(member) }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
   local.services.add([witness, autopilot, memory, replica, backup, rejoin, initialAuth]);

@@ -110,7 +110,9 @@ async function loseDisk(world: OperationsWorld, machine: Machine): Promise<void>
   if (!world.features.joins) return returnEmpty(world, machine);
 
   // Wipe the volume only while another machine serves. If all data were lost, no member could tell that a cluster had existed.
-  if (world.machines.some((other) => other !== machine && other.process?.isListening)) machine.replaceVolume();
+  const serves = ({ process, member }: Machine) =>
+    process?.isListening && member !== undefined && machine.member?.membership.isRemoved(member.memberId) !== true;
+  if (world.machines.some((other) => other !== machine && serves(other))) machine.replaceVolume();
 }
 
 /**

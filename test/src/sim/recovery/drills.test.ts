@@ -1,6 +1,7 @@
 /** Tests that a recovery drill on a copy leaves the original cluster alone, and that a real recovery on a copy does not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { backupUrl } from "../operations/shared-storage.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { copyOn, degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
 
@@ -69,6 +70,21 @@ test("a drill at the original member's address fails to start, and keeps its req
 
   follower.stop();
   await site.startAlone(copyOn(site, follower.volume));
+});
+
+test("a drill with the original cluster's backup URL fails to start", async () => {
+  const { site, follower } = await RecoverySite.start({ hasBackup: true });
+  site.stopAll();
+  const drill = copyOn(site, follower.volume.copy(), [`--backup-url=${backupUrl}`]);
+  await site.recover(drill, { isDrill: true });
+
+  drill.expectedExits.push({
+    name: "drill",
+    errorClass: Error,
+    message: /change --backup-url.*--data-dir \/data --cancel/,
+  });
+  drill.start();
+  await site.until(() => drill.hasExited);
 });
 
 test("without --drill, a recovery on an outdated copy is refused beside a running cluster, and accepting the loss stops that cluster", async () => {

@@ -92,6 +92,80 @@ for (const size of [3, 4]) {
   });
 }
 
+test("a member that has found the fence elects no leader after a restart without access to the witness", async () => {
+  const { site, survivor, majority } = await partitionedSites({ size: 3 });
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  majority[0]!.start();
+  await site.pass(3_000);
+  majority[0]!.stop({ isPowerCut: true });
+
+  for (const machine of majority) {
+    site.world.storage.cutOff.add(machine.host);
+    machine.start();
+  }
+  await site.pass(20_000);
+  assert.deepEqual(leaderNames(site), [survivor.name]);
+});
+
+test("a recovery is refused if the witness fails while its members are watched", async () => {
+  const { site, survivor } = await partitionedSites();
+  site.stopAll();
+  const { clock, storage } = site.world;
+  clock.setTimer(5_000, () => storage.cutOff.add(survivor.host));
+  assert.match((await site.recover(survivor)).plan!.refusal!, /failed before it showed/);
+
+  storage.heal();
+  clock.setTimer(3_000, () => storage.cutOff.add(survivor.host));
+  clock.setTimer(6_000, () => storage.heal());
+  assert.equal((await site.recover(survivor)).outcome, "scheduled");
+});
+
+test("a survivor that restarts right after its fence still waits for the running holder to stop", async () => {
+  const { site, leader, follower } = await degradedPair();
+  await site.recover(follower, { acceptsLoss: true });
+  follower.start();
+  await site.logged(/planned a quorum recovery/);
+  await site.pass(200);
+
+  follower.stop();
+  await site.startAlone(follower);
+  assert.ok(leader.member === undefined);
+});
+
+test("members that have kept their data wait if the survivor returns, although its recovery had accepted their loss", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+  survivor.stop();
+  await keepData(majority);
+  await site.put(leader, "kept");
+
+  site.isolate();
+  survivor.start();
+  await allWait(site, majority, "generation");
+});
+
+test("a survivor that finds another recovery's fence when the witness returns waits, until an operator keeps it", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  site.stopAll();
+  site.isolate(follower);
+  site.world.storage.cutOff.add(follower.host);
+  for (const survivor of [leader, follower]) {
+    await site.recover(survivor);
+    await site.startAlone(survivor);
+  }
+
+  site.world.storage.heal();
+  await allWait(site, [follower]);
+  leader.stop();
+  await keepData([follower]);
+  await site.logged(/fenced the old witness/);
+  await site.put(follower, "later");
+});
+
 test("followers that find the fence stop a leader that cannot read the witness", async () => {
   const { site, leader, survivor } = await partitionedSites();
   site.world.storage.cutOff.add(leader.host);
@@ -149,7 +223,16 @@ test("a member that was down while the others overruled the fence catches up, in
   await keepData(early);
   await site.logged(/automatic action .*replace-witness/);
 
+  // Let it find the fence first, and hear from the leader before it can apply the new witness.
+  site.isolate(survivor, late);
   late.start();
+  await site.pass(5_000);
+  late.volume.hang();
+  site.isolate(survivor);
+  await site.until(() => late.member?.leaderId !== 0n);
+  await site.pass(600);
+  late.volume.resume();
+
   await site.pass(20_000);
   await site.put(late, "later");
 });
@@ -257,9 +340,15 @@ for (const restarts of [0, 2]) {
       await site.startAlone(follower);
     }
 
+    const findings = async () => {
+      const { members } = await site.finish(follower.member!.doctor.examine());
+      return JSON.stringify(members[0]!.report!.problems);
+    };
+    assert.match(await findings(), /has not fenced the old witness yet/);
+
     site.world.storage.heal();
     await site.waits(leader, "fenced");
-    assert.deepEqual(await follower.volume.disk.readdir(pendingFolder), []);
+    assert.doesNotMatch(await findings(), /has not fenced/);
   });
 }
 

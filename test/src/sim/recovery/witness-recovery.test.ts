@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Terminal } from "../operations/terminal.ts";
 import { Volume } from "../operations/volume.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
-import { degradedPair, pair } from "./witness-site.ts";
+import { degradedPair, outdatedImage, pair } from "./witness-site.ts";
 
 for (const way of ["tool", "flag"]) {
   test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async () => {
@@ -110,6 +110,22 @@ test("doctor names a holder of the witness that has returned with --join and an 
   assert.doesNotMatch(messages, /Start or reconnect/);
 });
 
+test("doctor advises a recovery if the holder returns empty, even if the other member's token is outdated", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const image = await outdatedImage(site, follower);
+  follower.stop();
+  await site.put(leader, "new");
+
+  leader.replaceVolume();
+  await site.pass(8_000);
+  follower.replaceVolume(image);
+  await site.logged(/cannot elect a leader/);
+  await site.pass(5_000);
+
+  const { findings } = await new Terminal(site.world).doctor();
+  assert.match(findings.flatMap(({ commands }) => commands).join("\n"), /recover-quorum .*--dry-run/);
+});
+
 test("two members that restart together elect a leader even if the witness does not respond", async () => {
   const { site, follower } = await degradedPair();
   site.stopAll();
@@ -197,6 +213,20 @@ test("a quorum recovery request is canceled if the backup has gained writes sinc
   await site.logged(/canceled the quorum recovery.*can now lose more writes/);
   await site.startAll();
   assert.ok(site.has(follower, "new"));
+});
+
+test("a quorum recovery request is canceled if a backup that already had more has grown again", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  follower.stop();
+  site.isolate(follower);
+  await site.put(leader, "new");
+  await site.pass(5_000);
+  assert.equal((await site.recover(follower)).plan?.loss, "likely");
+
+  await site.put(leader, "later");
+  await site.pass(5_000);
+  follower.start();
+  await site.logged(/canceled the quorum recovery.*can now lose more writes/);
 });
 
 test("a witness holder with a reverted disk advises recover-quorum --dry-run, and advises rejoin only once there is a leader", async () => {

@@ -29,7 +29,7 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
-import { overruleFence } from "../witness/index.ts";
+import { overruleFence, readOverruledFence } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
@@ -126,6 +126,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#start = async (memberPorts, memberOptions, callbacks) => {
       const onStoreOpened = this.#loaded.bind(this);
       const storedSamples = await readTermSamples(ports.disk, options);
+      const overruled = await readOverruledFence({ disk: ports.disk, memberDir: memberPaths(options).member });
+      this.#generation.overruledId = overruled?.survivorId;
+
       const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>
           start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened, onStoreOpened }),

@@ -4,6 +4,8 @@ import { type DecisionWait, etcdutlCommand, type Quarantine } from "./quarantine
 
 /** The causes of a quarantine after which the data may be the best to recover from. */
 const leftBehindCodes: readonly string[] = ["reverted-holder", "generation", "fenced"];
+/** The causes after which the data is worth recovering from only if no other member is left. */
+const lastResortCodes: readonly string[] = ["diverged", "reverted"];
 
 /** The server that waits for its operator. */
 export interface AdviceParts {
@@ -13,17 +15,18 @@ export interface AdviceParts {
 }
 
 /**
- * Returns the command to suggest: normally `rejoin`. It is a dry run of `recover-quorum` if no peer is leader, and the data was left
- * behind by a recovery or a revert.
+ * Returns the command to suggest: normally `rejoin`. It is a dry run of `recover-quorum` if there may be no cluster to rejoin, and the
+ * data may be the best that is left.
  */
 export async function adviceFor(
   { code, loses }: Quarantine,
   { absoluteDataDir, survey }: AdviceParts,
 ): ReturnType<DecisionWait["nextStep"]> {
   const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
-  if (!leftBehindCodes.includes(code) || survey === undefined) return rejoin;
+  const isLastResort = lastResortCodes.includes(code);
+  if (survey === undefined || !(isLastResort || leftBehindCodes.includes(code))) return rejoin;
 
   const peers = await survey();
-  if (peers.some(({ status }) => status?.isLeader)) return rejoin;
+  if (peers.some(({ status }) => (isLastResort ? status?.state === "member" : status?.isLeader))) return rejoin;
   return { command: `${etcdutlCommand("recover-quorum", absoluteDataDir)} --dry-run`, loses: "" };
 }

@@ -21,6 +21,7 @@ import {
   type ForcedRecovery,
   type ForcedStartPorts,
   type RecoveryRequest,
+  readLocations,
   readRequest,
   readSurvivor,
   recordLocations,
@@ -31,7 +32,7 @@ import {
   writeRequest,
 } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
-import { readQuarantine } from "./quarantine.ts";
+import { etcdutlCommand, readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
 
 /** How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or harmful. */
@@ -85,7 +86,7 @@ export class QuorumRecovery {
       // Do not cancel a drill, because an ordinary start would run the copy as a member of the original cluster.
       if (refusal !== undefined && request?.isDrill === true)
         throw new Error(
-          `cannot start the recovery drill: ${refusal}; to withdraw it, run etcdutl recover-quorum --cancel`,
+          `cannot start the recovery drill: ${refusal}; to withdraw it, run ${etcdutlCommand("recover-quorum", dataDir)} --cancel`,
         );
       if (refusal !== undefined) await this.cancel(refusal);
     } finally {
@@ -100,7 +101,7 @@ export class QuorumRecovery {
    */
   async finish(member: Member): Promise<void> {
     const { ports, options, record } = this.#parts;
-    const { disk, backup } = ports;
+    const { disk } = ports;
     const { dataDir, walDir } = options;
 
     if (await removeRequest(disk, dataDir)) {
@@ -115,8 +116,8 @@ export class QuorumRecovery {
 
     // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover-quorum` has flags for these
     // locations.
-    await recordLocations(disk, dataDir, { walDir, backupUrl: backup?.url ?? backup?.store.url }).catch(
-      (error: Error) => ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
+    await recordLocations(disk, dataDir, { walDir, backupUrl: backupUrlOf(ports) }).catch((error: Error) =>
+      ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
     );
   }
 
@@ -145,8 +146,8 @@ export class QuorumRecovery {
     }
 
     const hasMoved = this.#hasMoved(survivor);
-    if (request.isDrill === true && !hasMoved)
-      return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
+    const obstacle = request.isDrill === true ? await this.#obstacleToDrill(hasMoved) : undefined;
+    if (obstacle !== undefined) return obstacle;
 
     const state = stateOf(survivor);
     if (request.state === undefined)
@@ -155,6 +156,16 @@ export class QuorumRecovery {
 
     const recovery = { survivor, generationId: id, request, hasMoved };
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery));
+  }
+
+  /** Returns the flag with which a drill would harm the original cluster, as a reason. */
+  async #obstacleToDrill(hasMoved: boolean): Promise<string | undefined> {
+    const { ports, options } = this.#parts;
+    if (!hasMoved) return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
+
+    const { backupUrl } = await readLocations(ports.disk, options.dataDir);
+    const isShared = backupUrl !== undefined && backupUrl === backupUrlOf(ports);
+    return isShared ? "it would write to the original cluster's backup: remove or change --backup-url" : undefined;
   }
 
   /**
@@ -235,6 +246,10 @@ export class QuorumRecovery {
 function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
   const current = membership.generations.at(-1);
   return current?.id === id && (commit <= current.index || membership.members.length === 1);
+}
+
+function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
+  return backup?.url ?? backup?.store.url;
 }
 
 /** Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to detect copies. */

@@ -10,7 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
-import { consultBackup } from "./consult-backup.ts";
+import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
   type RecoveryPorts,
@@ -20,9 +20,9 @@ import {
   type WitnessTarget,
   withWitness,
 } from "./consult-witness.ts";
-import { looksLikeDrill } from "./drill.ts";
-import { dropPendingFences, storePendingFence } from "./pending-fence.ts";
-import { lossLevels, planRecovery } from "./plan-recovery.ts";
+import { detachFromWitness, looksLikeDrill } from "./drill.ts";
+import { storePendingFence } from "./pending-fence.ts";
+import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
 import type { Survivor } from "./survivor.ts";
 
@@ -65,12 +65,11 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   if (isDrill) {
-    await dropPendingFences(ports.disk, memberPaths(survivor).member);
+    await detachFromWitness(ports.disk, memberPaths(survivor).member);
     return { loss: "unknown" };
   }
 
-  const isWorse = request?.loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(request.loss);
-  if (isWorse && !acceptsLoss)
+  if (request !== undefined && !acceptsLoss && hasWorsened(request, { plan, backup }))
     return {
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
@@ -80,7 +79,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (target !== undefined && fenced instanceof Error) {
     const isNeededNow = activity !== undefined && (request?.loss === "none" || activity.mayBeServing);
     if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
-    await storePendingFence(ports.disk, { target, generationId, mayBeDrill });
+    await storePendingFence(ports.disk, { target, generationId, mayBeDrill, acceptsLoss });
   }
 
   if (acceptsLoss) return { loss: "accepted" };
@@ -88,6 +87,16 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
 
   assert(survivor.witness === undefined || fenced === true, "a recovery without loss has fenced its witness");
   return { loss: "none" };
+}
+
+/** Returns whether a recovery can lose more than the operator was told when it was requested. */
+function hasWorsened(
+  { loss, backupIndex }: RecoveryRequest,
+  { plan, backup }: { readonly plan: RecoveryPlan; readonly backup: BackupFinding | undefined },
+): boolean {
+  if (loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(loss)) return true;
+  if (backupIndex === undefined || backup === undefined || backup instanceof Error) return false;
+  return backup.index > Math.max(backupIndex, plan.index);
 }
 
 /** Fences the record that was consulted. Returns false if it has changed since, and the error if the store has failed. */

@@ -8,6 +8,7 @@ import { AssertionError } from "../../lib/assert.ts";
 import { equalBytes } from "../../lib/bytes.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
+import type { Clock } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
@@ -49,12 +50,22 @@ export interface WitnessActivity extends WitnessEvidence {
 /** The evidence from a witness, or the error that prevented reading it. */
 export type WitnessFinding = WitnessActivity | Error;
 
+/** The witness was read and showed that other members may be serving, but it failed before that could be ruled out. */
+export class UnfinishedWatchError extends Error {}
+
 /** The facts about a survivor that decide how long its witness is watched. */
 export interface Consultation {
   /** Whether the survivor starts at a new address, so that its original may be running elsewhere. */
   readonly hasMoved?: boolean;
   /** The `stoppedTokens` of an earlier consultation. They replace the wait: every other token counts as that of a running member. */
   readonly stoppedTokens?: Tokens | undefined;
+}
+
+/** An open witness, and the state from which its members are watched. */
+interface Watch extends Pick<Consultation, "stoppedTokens"> {
+  readonly witness: WitnessFence;
+  readonly survivor: Survivor;
+  readonly first: WitnessEvidence;
 }
 
 /** Returns the survivor's witness, or undefined if it has none. */
@@ -86,35 +97,53 @@ export async function consultWitness(
   const target = targetOf(survivor);
   if (target === undefined) return undefined;
 
-  const { clock } = ports;
-  const { memberId, membership } = survivor;
-  const voterIds = membership.voters.map(({ id }) => id);
-
   return await withWitness(ports, target, async (witness) => {
     const first = await witness.consult();
-    const others = voterIds.filter((id) => id !== memberId);
-    if (!hasMoved && !first.isCopy && first.holderId === undefined && !isMajority(others, survivor))
+    if (!hasMoved && !needsWatch(survivor, first))
       return { ...first, running: [], mayBeServing: false, stoppedTokens: undefined };
 
-    const ids = [...new Set([...voterIds, memberId, first.holderId ?? memberId])];
-    const before = stoppedTokens ?? (await readTokens(witness, ids));
-    const endMs = clock.nowMs() + (stoppedTokens === undefined ? signOfLifeMs : 0);
-
-    for (; ; await waitMs(clock, pollMs)) {
-      const isLast = clock.nowMs() >= endMs;
-      const tokens = await readTokens(witness, ids);
-      const evidence = await witness.consult();
-
-      const isStopped = (key: string) => tokens[key] === before[key];
-      const renewing = ids.filter((id) => !isStopped(formatId(id)));
-      const running = runningMembers(survivor, { first, evidence, renewing });
-      const activity = { ...evidence, running, mayBeServing: mayServe(survivor, { evidence, running }) };
-      if (activity.mayBeServing) return { ...activity, stoppedTokens: undefined };
-
-      const stopped = Object.entries(tokens).filter(([key]) => isStopped(key));
-      if (isLast) return { ...activity, stoppedTokens: Object.fromEntries(stopped) };
-    }
+    return await watch(ports.clock, { witness, survivor, first, stoppedTokens }).catch((error: Error) => {
+      throw error instanceof AssertionError ? error : new UnfinishedWatchError(error.message, { cause: error });
+    });
   });
+}
+
+/** Returns whether other members could be committing without the survivor, given the first evidence. */
+function needsWatch(survivor: Survivor, { isCopy, record, holderId, rivalId }: WitnessEvidence): boolean {
+  const others = survivor.membership.voters.flatMap(({ id }) => (id === survivor.memberId ? [] : id));
+
+  // The survivor's own fence hides a holder, which may not have found that fence yet.
+  const hidesHolder = isFenced(record) && record.isHeld && rivalId === undefined;
+  return isCopy || holderId !== undefined || hidesHolder || isMajority(others, survivor);
+}
+
+/** Polls the tokens until the running members may be serving, or the time is over. Rejects if the first or the last poll fails. */
+async function watch(clock: Clock, { witness, survivor, first, stoppedTokens }: Watch): Promise<WitnessActivity> {
+  const { memberId, membership } = survivor;
+  const ids = [...new Set([...membership.voters.map(({ id }) => id), memberId, first.holderId ?? memberId])];
+  const before = stoppedTokens ?? (await readTokens(witness, ids));
+  const endMs = clock.nowMs() + (stoppedTokens === undefined ? signOfLifeMs : 0);
+
+  const poll = async (): Promise<WitnessActivity> => {
+    const tokens = await readTokens(witness, ids);
+    const evidence = await witness.consult();
+
+    const isStopped = (key: string) => tokens[key] === before[key];
+    const running = runningMembers(survivor, {
+      first,
+      evidence,
+      renewing: ids.filter((id) => !isStopped(formatId(id))),
+    });
+    const mayBeServing = mayServe(survivor, { evidence, running });
+    const stopped = Object.fromEntries(Object.entries(tokens).filter(([key]) => isStopped(key)));
+    return { ...evidence, running, mayBeServing, stoppedTokens: mayBeServing ? undefined : stopped };
+  };
+
+  for (; clock.nowMs() < endMs; await waitMs(clock, pollMs)) {
+    const activity = await poll().catch(() => undefined);
+    if (activity?.mayBeServing === true) return activity;
+  }
+  return await poll();
 }
 
 /** Runs `use` on a survivor's witness. Returns the error if the store fails. */

@@ -1,8 +1,10 @@
 /**
- * Recognizes a recovery drill with `--force-new-cluster`. A drill must leave the witness to the running cluster, and a real recovery
- * must fence it. `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's flag is used for both.
+ * Keeps a recovery drill on a copy away from the original cluster's witness, which a real recovery must fence.
+ * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
+import type { Disk } from "../../ports/index.ts";
 import type { WitnessActivity } from "./consult-witness.ts";
+import { pendingFolderIn } from "./pending-fence.ts";
 
 /**
  * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is not if the
@@ -10,4 +12,11 @@ import type { WitnessActivity } from "./consult-witness.ts";
  */
 export function looksLikeDrill({ mayBeServing, isCopy, holderId }: WitnessActivity): boolean {
   return mayBeServing && (isCopy || holderId === undefined);
+}
+
+/** Durably removes the files with which a copy could write to its original's witness: the pending fences, and the token. */
+export async function detachFromWitness(disk: Disk, memberDir: string): Promise<void> {
+  await disk.remove(pendingFolderIn(memberDir));
+  await disk.remove(`${memberDir}/witness-token`);
+  await disk.syncDirectory(memberDir);
 }

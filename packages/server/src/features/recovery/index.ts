@@ -1,7 +1,14 @@
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
-export { resumePendingFences } from "./pending-fence.ts";
+export { pendingFenceProblems, resumePendingFences } from "./pending-fence.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
-export { type RecoveryRequest, readRequest, recordLocations, removeRequest, writeRequest } from "./recovery-files.ts";
+export {
+  type RecoveryRequest,
+  readLocations,
+  readRequest,
+  recordLocations,
+  removeRequest,
+  writeRequest,
+} from "./recovery-files.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { type RecoveryOptions, type RecoveryResult, type RequestPorts, requestRecovery } from "./request-recovery.ts";
 export { readSurvivor, type Survivor } from "./survivor.ts";

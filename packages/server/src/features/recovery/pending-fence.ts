@@ -2,11 +2,12 @@
  * Fences a witness that was unreachable during a quorum recovery, however many restarts later it returns. Until then, the old
  * members could lead with it. Each pending fence is a file `member/pending-fences/<witness ID>.json`.
  */
+import type { doctorpb } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, memberPaths } from "../../member/index.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
-import type { WitnessFence } from "../witness/index.ts";
+import { fenceText, readOverruledFence, type WitnessFence } from "../witness/index.ts";
 import { type RecoveryPorts, signOfLifeMs, type WitnessTarget, withWitness } from "./consult-witness.ts";
 import { objectIn } from "./recovery-files.ts";
 
@@ -17,6 +18,7 @@ export interface PendingFence {
   readonly generationId: bigint;
   /** Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out to run. */
   readonly mayBeDrill: boolean;
+  readonly acceptsLoss: boolean;
 }
 
 /** A pending fence, its file, and the running member that retries it. */
@@ -26,48 +28,57 @@ interface Retry extends PendingFence {
 }
 
 /** Stores a pending fence durably. */
-export async function storePendingFence(disk: Disk, { target, generationId, mayBeDrill }: PendingFence): Promise<void> {
+export async function storePendingFence(disk: Disk, { target, generationId, ...intent }: PendingFence): Promise<void> {
   const { memberDir, witnessId, url, epoch } = target;
-  await disk.mkdir(folderIn(memberDir));
+  await disk.mkdir(pendingFolderIn(memberDir));
   await disk.syncDirectory(memberDir);
 
-  const text = `${JSON.stringify({ url, epoch, generation: formatId(generationId), mayBeDrill })}\n`;
-  await replaceTextFile(disk, { path: `${folderIn(memberDir)}/${formatId(witnessId)}.json`, text });
-}
-
-/** Durably removes all pending fences from the folder `member` of a data directory. */
-export async function dropPendingFences(disk: Disk, memberDir: string): Promise<void> {
-  await disk.remove(folderIn(memberDir));
-  await disk.syncDirectory(memberDir);
+  const text = `${JSON.stringify({ url, epoch, generation: formatId(generationId), ...intent })}\n`;
+  await replaceTextFile(disk, { path: `${pendingFolderIn(memberDir)}/${formatId(witnessId)}.json`, text });
 }
 
 /** Starts to retry the pending fences of a running member in the background, until they are settled or the member stops. */
 export async function resumePendingFences(ports: RecoveryPorts, member: Member): Promise<void> {
   const { disk, log } = ports;
-  const folder = folderIn(memberPaths(member.options).member);
-  if ((await disk.stat(folder)) === undefined) return;
-
-  for (const name of await disk.readdir(folder)) {
-    const witnessId = name.endsWith(".json") ? parseId(name.slice(0, -".json".length)) : undefined;
-    if (witnessId === undefined) continue;
-
-    const path = `${folder}/${name}`;
+  for (const { witnessId, path } of await listPendingFences(member)) {
     const pending = decodePendingFence(member, { witnessId, text: (await readTextFile(disk, path)) ?? "" });
     if (pending === undefined) log.error("ignored a malformed pending fence", { path });
     else void settle(ports, { ...pending, path, member }).catch((error: Error) => member.fail(error));
   }
 }
 
+/** Returns the problem of each pending fence of a member, for `etcdctl doctor`. */
+export async function pendingFenceProblems(member: Member): Promise<doctorpb.Problem[]> {
+  return (await listPendingFences(member)).map(({ path }) => ({
+    message:
+      "its quorum recovery has not fenced the old witness yet, so old members may be serving too. Make that witness reachable. " +
+      `If it is lost for good, make sure that the old members are stopped, and delete ${path}`,
+    command: "",
+    loses: "",
+    isCritical: false,
+  }));
+}
+
+async function listPendingFences({ ports: { disk }, options }: Member): Promise<{ witnessId: bigint; path: string }[]> {
+  const folder = pendingFolderIn(memberPaths(options).member);
+  if ((await disk.stat(folder)) === undefined) return [];
+
+  return (await disk.readdir(folder)).flatMap((name) => {
+    const witnessId = name.endsWith(".json") ? parseId(name.slice(0, -".json".length)) : undefined;
+    return witnessId === undefined ? [] : { witnessId, path: `${folder}/${name}` };
+  });
+}
+
 function decodePendingFence(
   { options, clusterId, memberId }: Member,
   { witnessId, text }: { readonly witnessId: bigint; readonly text: string },
 ): PendingFence | undefined {
-  const { url, epoch, generation, mayBeDrill } = objectIn(text) ?? {};
+  const { url, epoch, generation, mayBeDrill, acceptsLoss } = objectIn(text) ?? {};
   const generationId = typeof generation === "string" ? parseId(generation) : undefined;
   if (typeof url !== "string" || typeof epoch !== "number" || generationId === undefined) return undefined;
 
   const target = { witnessId, url, epoch, clusterId, memberId, memberDir: memberPaths(options).member };
-  return { target, generationId, mayBeDrill: mayBeDrill === true };
+  return { target, generationId, mayBeDrill: mayBeDrill === true, acceptsLoss: acceptsLoss === true };
 }
 
 /** Retries a pending fence, and removes its file once it is written or void. */
@@ -94,13 +105,15 @@ async function hasRecovered({ member, generationId }: Retry): Promise<boolean> {
   return isApplied();
 }
 
-/** Tries to fence the witness until it needs no further attempt, or the member stops. */
+/** Tries to fence the witness until it needs no further attempt, an operator deletes the file, or the member stops. */
 async function keepTrying(ports: RecoveryPorts, retry: Retry): Promise<void> {
   const { clock, log } = ports;
   const { member, target, path } = retry;
   const { url } = target;
 
   for (let attempt = 0; !member.lifetime.isOver; attempt++) {
+    if ((await ports.disk.stat(path)) === undefined) return;
+
     const outcome = await withWitness(ports, target, (witness) => tryFence(witness, retry));
     if (member.lifetime.isOver) return;
     if (outcome === "fenced") return log.info("fenced the old witness", { url });
@@ -119,7 +132,9 @@ async function keepTrying(ports: RecoveryPorts, retry: Retry): Promise<void> {
   }
 }
 
-async function tryFence(witness: WitnessFence, { member, mayBeDrill }: Retry): Promise<"fenced" | "drill" | Error> {
+/** Makes one attempt. Stops the member instead if the witness shows another recovery, which would have had this one refused. */
+async function tryFence(witness: WitnessFence, retry: Retry): Promise<"fenced" | "drill" | Error> {
+  const { member, target, mayBeDrill, acceptsLoss } = retry;
   const { ports, lifetime, memberId } = member;
   if (mayBeDrill) {
     const token = await witness.tokenOf(memberId);
@@ -128,10 +143,27 @@ async function tryFence(witness: WitnessFence, { member, mayBeDrill }: Retry): P
   }
 
   const evidence = await witness.consult();
+  const overruled = await readOverruledFence({ disk: ports.disk, memberDir: target.memberDir });
   if (lifetime.isOver) return new Error("the member has stopped");
+
+  const fence = fenceText(evidence.payload);
+  if (evidence.rivalId !== undefined && !acceptsLoss && fence !== overruled?.text) {
+    const reason =
+      `the witness shows another quorum recovery, on member ${formatId(evidence.rivalId)}, so two recovered clusters may be serving; ` +
+      "stop one for good, and to keep this one, run etcdutl rejoin --keep-data (docs/disaster-recovery.md)";
+    member.events.superseded.emit({
+      code: "fenced",
+      reason,
+      loses: "this cluster's history",
+      mayKeepData: true,
+      fence,
+    });
+    return new Error("another recovery has fenced it");
+  }
   return (await witness.fence(evidence)) ? "fenced" : new Error("another member is using the witness");
 }
 
-function folderIn(memberDir: string): string {
+/** Returns the folder of the pending fences, given the folder `member` of a data directory. */
+export function pendingFolderIn(memberDir: string): string {
   return `${memberDir}/pending-fences`;
 }

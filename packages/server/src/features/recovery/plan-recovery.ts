@@ -5,7 +5,7 @@
  */
 import { formatId } from "../../state/membership/index.ts";
 import type { BackupFinding } from "./consult-backup.ts";
-import type { WitnessActivity, WitnessFinding } from "./consult-witness.ts";
+import { UnfinishedWatchError, type WitnessActivity, type WitnessFinding } from "./consult-witness.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
@@ -88,7 +88,10 @@ function lossOf(survivor: Survivor, { witness, backup, isDrill }: Findings): Rec
 function refusalOf(survivor: Survivor, { witness, acceptsLoss, isDrill }: Findings): string | undefined {
   if (survivor.membership.isRemoved(survivor.memberId))
     return "this member was removed from its cluster: recover from another one";
-  if (acceptsLoss || isDrill || witness === undefined || witness instanceof Error) return undefined;
+  if (acceptsLoss || isDrill || witness === undefined) return undefined;
+  if (witness instanceof UnfinishedWatchError)
+    return "the witness failed before it showed whether other members are running: try again";
+  if (witness instanceof Error) return undefined;
 
   const override = "etcdutl recover-quorum --accept-data-loss";
   if (witness.rivalId !== undefined)
@@ -105,13 +108,19 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
   if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
     return `cannot be read (${witness.message}). Make sure that no other member is running. The survivor keeps trying to fence it.`;
-  if (witness.rivalId !== undefined) return `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}.`;
+  if (witness.rivalId !== undefined)
+    return (
+      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose writes since then would be lost. ` +
+      "If a majority waits as fenced, etcdutl rejoin --keep-data on each member keeps its history without a recovery."
+    );
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
   const fate = `${copy} The recovery fences and drops the witness`;
   if (witness.mayBeServing) return `${describeRunning(survivor, witness)}.${fate}, which STOPS that cluster.`;
-  if (witness.holderId === undefined) return `no other member holds it.${fate}.`;
-  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness.${fate}.`;
+
+  const quietFate = `${fate}, so for a drill on a copy, add --drill.`;
+  if (witness.holderId === undefined) return `no other member holds it.${quietFate}`;
+  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness.${quietFate}`;
 }
 
 function describeRunning(survivor: Survivor, { running, holderId }: WitnessActivity): string {

@@ -24,6 +24,8 @@ export interface RecoveryRequest {
   readonly acceptsLoss?: boolean;
   /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
   readonly isDrill?: boolean;
+  /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
+  readonly backupIndex?: number | undefined;
   /** The witness tokens of the members that were found stopped, if they were watched. */
   readonly stoppedTokens?: Tokens | undefined;
 }
@@ -49,6 +51,7 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     loss: lossLevels.find((level) => level === fields["loss"]),
     acceptsLoss: fields["acceptsLoss"] === true,
     isDrill: fields["isDrill"] === true,
+    backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
     stoppedTokens: tokensOf(fields["stoppedTokens"]),
   };
 }

@@ -102,6 +102,7 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
     loss: plan.loss,
     acceptsLoss,
     isDrill,
+    backupIndex: backup instanceof Error ? undefined : backup?.index,
     stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
   };
   return { outcome: "planned", plan, lines: plan.lines, request };

@@ -2,9 +2,13 @@
  * The fences that a data directory remembers, one per line:
  *
  *   member/witness-fence              the last one that it has tried to write, and its own one that this was to replace
+ *   member/witness-fence-seen         the ID of a witness, and the last fence that the member has read there
  *   member/witness-fence-overruled    the last one that an operator has overruled on it
  */
-import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
+import { equalBytes } from "../../lib/bytes.ts";
+import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 
 /** The folder `member` of a data directory. */
 export interface MemberFolder {
@@ -32,13 +36,64 @@ export function overruleFence({ disk, memberDir }: MemberFolder, text: string): 
   return replaceTextFile(disk, { path: `${memberDir}/witness-fence-overruled`, text: `${text}\n` });
 }
 
-/**
- * Returns the texts of the fences that do not stop this member: an overruled one, and its own. After its own, the member has either
- * dropped the witness, or canceled the recovery.
- */
-export async function readVoidFences(folder: MemberFolder): Promise<string[]> {
-  const overruled = await readLines(folder.disk, `${folder.memberDir}/witness-fence-overruled`);
-  return [...overruled, ...(await readOwnFences(folder))];
+/** Returns the text of the fence that an operator has overruled, and the member whose recovery wrote it. Undefined if there is none. */
+export async function readOverruledFence({ disk, memberDir }: MemberFolder) {
+  const [text] = await readLines(disk, `${memberDir}/witness-fence-overruled`);
+  return text === undefined ? undefined : { text, survivorId: decodeWitnessRecord(payloadOf(text))?.writer };
+}
+
+/** The fence of one witness, as far as a member knows it. The member keeps that knowledge when it restarts. */
+export class FenceMemory {
+  readonly #folder: MemberFolder;
+  readonly #path: string;
+  readonly #witnessId: string;
+  #payload: Uint8Array | undefined;
+  #voidTexts: readonly (string | undefined)[] = [];
+
+  private constructor(folder: MemberFolder, witnessId: bigint) {
+    this.#folder = folder;
+    this.#path = `${folder.memberDir}/witness-fence-seen`;
+    this.#witnessId = formatId(witnessId);
+  }
+
+  /** Reads what a data directory remembers about a witness. */
+  static async load(folder: MemberFolder, witnessId: bigint): Promise<FenceMemory> {
+    const memory = new FenceMemory(folder, witnessId);
+    memory.#voidTexts = [(await readOverruledFence(folder))?.text, ...(await readOwnFences(folder))];
+
+    const [id, text = ""] = await readLines(folder.disk, memory.#path);
+    if (id === memory.#witnessId && isFence(payloadOf(text))) memory.#payload = payloadOf(text);
+    return memory;
+  }
+
+  /**
+   * The last fence that the member has read. It is void if an operator has overruled it, or if it is the member's own: the member has
+   * then either dropped the witness, or canceled the recovery.
+   */
+  get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean } | undefined {
+    const payload = this.#payload;
+    return payload && { payload, isVoid: this.#voidTexts.includes(fenceText(payload)) };
+  }
+
+  /** Remembers the payload of the witness record if it is a fence. If the disk fails, it is remembered only until the next restart. */
+  async note(payload: Uint8Array): Promise<void> {
+    if (!isFence(payload) || (this.#payload !== undefined && equalBytes(this.#payload, payload))) return;
+    this.#payload = payload;
+
+    const text = `${this.#witnessId}\n${fenceText(payload)}\n`;
+    await replaceTextFile(this.#folder.disk, { path: this.#path, text }).catch((error: Error) => {
+      if (!(error instanceof DiskError)) throw error;
+    });
+  }
+}
+
+function isFence(payload: Uint8Array): boolean {
+  const record = decodeWitnessRecord(payload);
+  return record !== undefined && isFenced(record);
+}
+
+function payloadOf(text: string): Uint8Array {
+  return Uint8Array.from(text.split(" "), Number);
 }
 
 async function readLines(disk: Disk, path: string): Promise<string[]> {

@@ -7,10 +7,12 @@
  */
 import { decodeWitnessRecord, type Message, MessageType } from "@etcd-ts/raft";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
+import type { WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { connectedVoters } from "./witness-peers.ts";
+import { WitnessError } from "./witness-place.ts";
 
 /** How long after its last quorum a member still counts as part of it. The members read the fence up to one check (10 s) apart. */
 const quorumMemoryMs = 15_000;
@@ -27,8 +29,8 @@ const electionTypes: readonly MessageType[] = [
 export interface FenceGuardParts {
   /** Returns the monitor of the current witness, if there is one. */
   monitor(): WitnessMonitor | undefined;
-  /** Sets a new witness, like `etcdctl witness set`. */
-  setWitness(url: string): Promise<void>;
+  /** Sets the witness `next`, unless the witness `fencedId` has been changed meanwhile. */
+  replace(fencedId: bigint, next: WitnessSetting): Promise<void>;
 }
 
 /**
@@ -44,6 +46,8 @@ export class FenceGuard {
   #stopsAtMs = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
   #replacesAtMs = Number.NEGATIVE_INFINITY;
+  /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
+  #nextId: bigint | undefined;
 
   constructor(member: Member, parts: FenceGuardParts) {
     this.#member = member;
@@ -112,12 +116,16 @@ export class FenceGuard {
   async #replace({ setting }: WitnessMonitor): Promise<void> {
     const member = this.#member;
     this.#replacesAtMs = Number.POSITIVE_INFINITY;
+    if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
 
-    const error = await this.#parts.setWitness(setting.url).then(
+    const error = await this.#parts.replace(setting.id, { id: this.#nextId, url: setting.url }).then(
       () => undefined,
       (failure: Error) => failure,
     );
-    this.#replacesAtMs = member.ports.clock.nowMs() + replaceRetryMs;
+
+    // Never retry an unsafe store, because a store with a race condition would eventually pass the probe.
+    if (!(error instanceof WitnessError && error.failure === "unsafe"))
+      this.#replacesAtMs = member.ports.clock.nowMs() + replaceRetryMs;
     if (!member.lifetime.isOver)
       recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
   }
@@ -128,7 +136,7 @@ export class FenceGuard {
     const fence = this.#parts.monitor()?.fence;
     if (fence === undefined || fence.isVoid) return undefined;
 
-    // A member that joins the recovered cluster also finds the fence while it replays the old log, in which it is not a voter.
+    // A member that joins the recovered cluster could find the fence while it replays the old log, in which it is not a voter.
     return membership.voters.some(({ id }) => id === memberId) ? fence.payload : undefined;
   }
 }

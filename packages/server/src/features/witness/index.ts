@@ -1,4 +1,4 @@
-export { overruleFence } from "./fence-files.ts";
+export { fenceText, overruleFence, readOverruledFence } from "./fence-files.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { witnessExtension } from "./witness-extension.ts";

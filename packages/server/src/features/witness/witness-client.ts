@@ -6,14 +6,14 @@ import { assert } from "../../lib/assert.ts";
 import type { Disk } from "../../ports/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { probeStore } from "./probe-store.ts";
-import { isFence, isOutdatedCopy } from "./witness-fence.ts";
+import { isOutdatedCopy } from "./witness-fence.ts";
 import { WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { type RecordStep, WitnessRecord } from "./witness-record.ts";
 
 /** Checks and updates a witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
 export class WitnessClient {
-  /** The last fence that this client has read, even if the call failed afterwards. */
-  fence: Uint8Array | undefined;
+  /** Receives every payload that is read from the record, even if the call that read it fails afterwards. */
+  onRead: (payload: Uint8Array) => Promise<void> = async () => {};
   readonly #place: WitnessPlace;
   readonly #record: WitnessRecord;
   readonly #guard: CloneGuard;
@@ -54,15 +54,12 @@ export class WitnessClient {
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
     assert(this.isProbed, "the witness record is written only to a store that has passed the probe");
-    return this.#noteFence(await this.#record.update(step));
+    return await this.#record.update(step);
   }
 
   async #read(): Promise<Uint8Array> {
-    return this.#noteFence(await this.#record.read());
-  }
-
-  #noteFence(payload: Uint8Array): Uint8Array {
-    if (isFence(payload)) this.fence = payload;
+    const payload = await this.#record.read();
+    await this.onRead(payload);
     return payload;
   }
 

@@ -96,12 +96,6 @@ export class WitnessFence {
   }
 }
 
-/** Returns whether the payload of a witness record is a fence. */
-export function isFence(payload: Uint8Array): boolean {
-  const record = decodeWitnessRecord(payload);
-  return record !== undefined && isFenced(record);
-}
-
 /** Returns the name of the member whose quorum recovery has written a fence, for the messages of `member`. */
 export function survivorName({ memberId, membership }: Member, { writer }: State): string {
   if (writer === memberId) return "a copy of this member's data";

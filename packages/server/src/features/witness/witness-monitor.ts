@@ -9,7 +9,7 @@ import { type Member, memberPaths, type WitnessLink } from "../../member/index.t
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { checkedStep } from "./checked-step.ts";
-import { fenceText, readVoidFences } from "./fence-files.ts";
+import { FenceMemory } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
 import { survivorName } from "./witness-fence.ts";
@@ -35,7 +35,6 @@ interface Connection {
   readonly store: WitnessStore;
   readonly client: WitnessClient;
   readonly comparison: StoreComparison;
-  readonly voidFences: readonly string[];
 }
 
 /** Opens the store at a URL without contacting it. Rejects if the URL is invalid, with an error that does not quote it. */
@@ -62,7 +61,8 @@ export class WitnessMonitor {
   readonly #link: WitnessLink;
   readonly #open: OpenWitnessStore;
   #opening: Promise<Connection> | undefined;
-  #connection: Connection | undefined;
+  #comparison: StoreComparison | undefined;
+  #fences: FenceMemory | undefined;
   /** Whether the member could read and write the store in its last check. */
   #isAccessible = false;
   #hasPassed = false;
@@ -85,19 +85,17 @@ export class WitnessMonitor {
 
   /** Whether a connected voter has yet to respond to the request to read this member's last write. */
   get isUnconfirmed(): boolean {
-    return this.#connection?.comparison.isComplete !== true;
+    return this.#comparison?.isComplete !== true;
   }
 
   /** Whether a whole check has passed since the member's start, and no voter is known to use another store. */
   get isProven(): boolean {
-    return this.#hasPassed && this.#connection?.comparison.problem === undefined;
+    return this.#hasPassed && this.#comparison?.problem === undefined;
   }
 
-  /** The last fence that this member has read. It is void if it is the member's own, or an operator has overruled it. */
-  get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean } | undefined {
-    const connection = this.#connection;
-    const payload = connection?.client.fence;
-    return connection && payload && { payload, isVoid: connection.voidFences.includes(fenceText(payload)) };
+  /** The last fence that this member has read in this witness: see `FenceMemory.fence`. */
+  get fence(): FenceMemory["fence"] {
+    return this.#fences?.fence;
   }
 
   /** Starts a check if one is due. */
@@ -136,6 +134,7 @@ export class WitnessMonitor {
       this.hasUpdateFailed = false;
       this.record = decodeWitnessRecord(payload);
       this.#checkAfterHold();
+      await this.#fences?.note(payload);
       return payload;
     } catch (error) {
       if (error instanceof AssertionError) this.#member.fail(error);
@@ -151,7 +150,7 @@ export class WitnessMonitor {
    */
   async readToken(memberId: bigint): Promise<Uint8Array | undefined> {
     if (!this.#isAccessible) return undefined;
-    return await this.#connection?.comparison.readToken(memberId).catch(() => undefined);
+    return await this.#comparison?.readToken(memberId).catch(() => undefined);
   }
 
   close(): void {
@@ -240,18 +239,24 @@ export class WitnessMonitor {
     const member = this.#member;
     const { disk } = member.ports;
     const memberDir = memberPaths(member.options).member;
-    const voidFences = await readVoidFences({ disk, memberDir });
+
+    // Load the fence first, because it applies even if the store cannot be opened.
+    this.#fences ??= await FenceMemory.load({ disk, memberDir }, this.setting.id);
 
     const store = await this.#open(this.setting.url);
     const place = placeOf(member, { store, witnessId: this.setting.id });
     try {
-      const comparison = await StoreComparison.open(member, place);
-      const client = new WitnessClient(place, { disk, path: `${memberDir}/witness-token` });
-      this.#connection = { store, client, comparison, voidFences };
-      return this.#connection;
+      this.#comparison = await StoreComparison.open(member, place);
     } catch (error) {
       store.close();
       throw error;
     }
+
+    const client = new WitnessClient(place, { disk, path: `${memberDir}/witness-token` });
+    client.onRead = async (payload) => {
+      this.record = decodeWitnessRecord(payload);
+      await this.#fences?.note(payload);
+    };
+    return { store, client, comparison: this.#comparison };
   }
 }

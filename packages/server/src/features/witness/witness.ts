@@ -34,8 +34,8 @@ export interface WitnessOptions {
 interface SetOptions {
   /** Whether to set the witness only if the cluster has never had one. */
   readonly onlyFirst: boolean;
-  /** Whether it replaces a witness in the same store. Members that are down need not confirm again that they support one. */
-  readonly isRenewal?: boolean;
+  /** The ID of the witness that must still be in use. Members that are down then need not confirm again that they support one. */
+  readonly replacedId?: bigint;
 }
 
 const withoutStores: WitnessOptions = { open: () => Promise.reject(new Error("this member has no access to stores")) };
@@ -79,7 +79,7 @@ export class Witness implements Service {
     this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
     this.#fenceGuard = new FenceGuard(member, {
       monitor: () => this.#follow(),
-      setWitness: (at) => this.#set(this.#newSetting(at), { onlyFirst: false, isRenewal: true }),
+      replace: (replacedId, next) => this.#set(next, { onlyFirst: false, replacedId }),
     });
     if (this.#link !== undefined)
       this.#link.admits = (message) => this.#fenceGuard.admits(message) && this.#holderGuard?.admits(message) !== false;
@@ -206,12 +206,12 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  async #set(setting: WitnessSetting, { onlyFirst, isRenewal = false }: SetOptions): Promise<void> {
+  async #set(setting: WitnessSetting, { onlyFirst, replacedId }: SetOptions): Promise<void> {
     const member = this.#member;
     const link = this.#linkForChange();
     if (setting.url.length > urlLengthMax) throw refused(`the URL is longer than ${urlLengthMax} characters`);
     if (member.isReadOnly) throw refused("the cluster is a replica; set its witness after the promotion");
-    const refusal = isRenewal ? undefined : member.refusalOfExtension(kind);
+    const refusal = replacedId === undefined ? member.refusalOfExtension(kind) : undefined;
     if (refusal !== undefined) throw refusal;
     const store = await this.#open(setting.url);
     try {
@@ -221,6 +221,9 @@ export class Witness implements Service {
     } finally {
       store.close();
     }
+
+    if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
+      throw refused("it is being changed");
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;
   }
@@ -242,7 +245,7 @@ export class Witness implements Service {
 
   /** Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old monitor. */
   #follow(): WitnessMonitor | undefined {
-    // A copy for a drill must not check the old witness, because that would replace the original's token.
+    // A forced start has left the old witness behind. Consulting it during the replay could stop the member as an outdated holder.
     this.#isForcing &&= this.#member.leaderId === 0n;
     const link = this.#link;
     const setting = this.#isForcing ? undefined : link?.setting;
