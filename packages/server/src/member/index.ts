@@ -27,7 +27,7 @@ export { VersionMonitor } from "./leader/version-monitor.ts";
 export type { LocalState, MemberStart } from "./local-state.ts";
 export { Member } from "./member.ts";
 export type { MemberCore } from "./member-core.ts";
-export type { AutomaticAction, MemberEvents } from "./member-events.ts";
+export type { AutomaticAction, MemberEvents, Supersession } from "./member-events.ts";
 export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts, RecoveryTerms } from "./member-options.ts";
 export { memberPaths, requestTimeoutMs } from "./member-options.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";

@@ -13,6 +13,17 @@ export interface AutomaticAction {
   readonly error?: Error | undefined;
 }
 
+/** The reason why a member must stop and wait for an operator. */
+export interface Supersession {
+  readonly code: string;
+  readonly reason: string;
+  /** A description of the data that a rejoin would discard. */
+  readonly loses: string;
+  readonly mayKeepData: boolean;
+  /** Identifies the evidence in the witness, if that is the cause, so that an operator can overrule exactly that. */
+  readonly fence?: string;
+}
+
 /** One kind of event. Listeners run synchronously, in the order in which they subscribed. */
 class MemberEvent<Value = void> {
   readonly #listeners: ((value: Value) => void)[] = [];
@@ -50,17 +61,8 @@ export class MemberEvents {
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
   /** Emitted when this member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
-  /**
-   * Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator.
-   * `loses` describes what a rejoin would discard, and `fence` identifies the witness's fence if that is the cause.
-   */
-  readonly superseded = new MemberEvent<{
-    code: string;
-    reason: string;
-    loses: string;
-    mayKeepData: boolean;
-    fence?: string;
-  }>();
+  /** Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator. */
+  readonly superseded = new MemberEvent<Supersession>();
   /**
    * Emitted once per heartbeat interval. Code outside the member uses this event instead of a timer, because a timer would outlive
    * the member.

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { backupUrl } from "../operations/shared-storage.ts";
+import { dataDir } from "../operations/volume.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { copyOn, degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
 
@@ -38,23 +39,15 @@ test("a drill on a copy of a survivor does not take over its pending fence", asy
   await site.put(leader, "later");
 });
 
-test("a drill with a long log to replay does not replace the token of its stopped original", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  follower.stop();
+test("a drill gives up its copy of the witness token, so that no later start of it can replace the original's", async () => {
+  const { site, follower } = await RecoverySite.start(pair);
   const drill = copyOn(site, follower.volume.copy());
+  const path = `${dataDir}/member/witness-token`;
+  assert.notEqual(await drill.volume.disk.stat(path), undefined);
+
   await site.recover(drill, { isDrill: true });
-
-  // Ticking the service before the first entry is applied stands for the long replay.
-  site.world.mutation = { member: ({ witness }) => witness.tick() };
   await site.startAlone(drill);
-  await site.pass(5_000);
-  site.world.mutation = undefined;
-
-  await site.startAll();
-  await site.pass(5_000);
-  leader.stop();
-  await site.pass(5_000);
-  await site.put(follower, "later");
+  assert.equal(await drill.volume.disk.stat(path), undefined);
 });
 
 test("a drill at the original member's address fails to start, and keeps its request", async () => {
@@ -72,7 +65,7 @@ test("a drill at the original member's address fails to start, and keeps its req
   await site.startAlone(copyOn(site, follower.volume));
 });
 
-test("a drill with the original cluster's backup URL fails to start", async () => {
+test("a drill with the original cluster's backup URL fails to start, also at a later start", async () => {
   const { site, follower } = await RecoverySite.start({ hasBackup: true });
   site.stopAll();
   const drill = copyOn(site, follower.volume.copy(), [`--backup-url=${backupUrl}`]);
@@ -85,6 +78,17 @@ test("a drill with the original cluster's backup URL fails to start", async () =
   });
   drill.start();
   await site.until(() => drill.hasExited);
+
+  const { flags } = drill;
+  drill.stop();
+  drill.flags = () => [];
+  await site.startAlone(drill);
+
+  drill.stop();
+  drill.flags = flags;
+  site.log.length = 0;
+  drill.start();
+  await site.logged(/must not write to the original cluster's backup/);
 });
 
 test("without --drill, a recovery on an outdated copy is refused beside a running cluster, and accepting the loss stops that cluster", async () => {

@@ -144,8 +144,45 @@ test("members that have kept their data wait if the survivor returns, although i
   await site.put(leader, "kept");
 
   site.isolate();
+  site.world.storage.cutOff.add(survivor.host);
   survivor.start();
   await allWait(site, majority, "generation");
+});
+
+for (const state of ["running", "restarted"]) {
+  test(`a ${state} survivor waits once the old members have overruled its fence, and can rejoin them`, async () => {
+    const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+    await site.recover(survivor, { acceptsLoss: true });
+    await site.startAlone(survivor);
+    await allWait(site, majority);
+    if (state === "restarted") survivor.stop();
+    await keepData(majority);
+    await site.logged(/automatic action .*replace-witness/);
+
+    if (state === "restarted") site.isolate();
+    survivor.start();
+    await allWait(site, [survivor], "abandoned");
+    await site.put(leader, "kept");
+
+    site.isolate();
+    await requestRejoin(survivor.volume.disk, { dataDir, keepsData: false });
+    await site.startAll();
+    assert.ok(site.has(survivor, "kept"));
+  });
+}
+
+test("rejoin --keep-data lets an abandoned survivor serve again", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+  await keepData(majority);
+  await allWait(site, [survivor], "abandoned");
+
+  for (const machine of majority) machine.stop();
+  await keepData([survivor]);
+  await site.pass(35_000);
+  await site.put(survivor, "later");
 });
 
 test("a survivor that finds another recovery's fence when the witness returns waits, until an operator keeps it", async () => {

@@ -29,6 +29,7 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
+import { findAbandonment } from "../recovery/index.ts";
 import { overruleFence, readOverruledFence } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
@@ -403,6 +404,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
     const isForced = this.#recovery.startOptions.forceNewCluster;
+    const opened = { ...identity, membership, options: this.#options };
+    const abandonment = isForced ? undefined : await findAbandonment(this.#ports, opened);
+    if (abandonment !== undefined) throw new QuarantineError(abandonment);
 
     // Also ask the members that `--join` does not list whether this member was removed. After machines were replaced, `--join` may
     // omit the survivor of a quorum recovery, and the members that the recovery removed could otherwise elect their own leader.

@@ -20,7 +20,9 @@ import {
   beginRecovery,
   type ForcedRecovery,
   type ForcedStartPorts,
+  markDrill,
   type RecoveryRequest,
+  readDrillMark,
   readLocations,
   readRequest,
   readSurvivor,
@@ -29,6 +31,7 @@ import {
   resumePendingFences,
   type Survivor,
   stateOf,
+  watchForAbandonment,
   writeRequest,
 } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
@@ -70,6 +73,8 @@ export class QuorumRecovery {
     const { ports, options } = this.#parts;
     const { disk } = ports;
     const { dataDir } = options;
+    await this.#protectOriginalBackup();
+
     const hasFlag = this.#obeysFlag && (await disk.stat(dataDir)) !== undefined;
     if (!hasFlag && (await readRequest(disk, dataDir)) === undefined) return;
 
@@ -109,6 +114,7 @@ export class QuorumRecovery {
       else await this.cancel("it was requested during this start: stop the member first");
     }
     await resumePendingFences(ports, member);
+    void watchForAbandonment(ports, member).catch((error: Error) => member.fail(error));
 
     const path = flagMarkPath(options);
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
@@ -146,8 +152,8 @@ export class QuorumRecovery {
     }
 
     const hasMoved = this.#hasMoved(survivor);
-    const obstacle = request.isDrill === true ? await this.#obstacleToDrill(hasMoved) : undefined;
-    if (obstacle !== undefined) return obstacle;
+    if (request.isDrill === true && !hasMoved)
+      return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
 
     const state = stateOf(survivor);
     if (request.state === undefined)
@@ -158,14 +164,19 @@ export class QuorumRecovery {
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery));
   }
 
-  /** Returns the flag with which a drill would harm the original cluster, as a reason. */
-  async #obstacleToDrill(hasMoved: boolean): Promise<string | undefined> {
+  /** Rejects if this start would let the copy of a drill write to its original's backup, where it could become the default. */
+  async #protectOriginalBackup(): Promise<void> {
     const { ports, options } = this.#parts;
-    if (!hasMoved) return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
+    const { disk } = ports;
+    const { dataDir } = options;
 
-    const { backupUrl } = await readLocations(ports.disk, options.dataDir);
-    const isShared = backupUrl !== undefined && backupUrl === backupUrlOf(ports);
-    return isShared ? "it would write to the original cluster's backup: remove or change --backup-url" : undefined;
+    const isNewDrill = (await readRequest(disk, dataDir))?.isDrill === true;
+    const original = isNewDrill ? (await readLocations(disk, dataDir)).backupUrl : await readDrillMark(disk, dataDir);
+    if (original !== undefined && original === backupUrlOf(ports))
+      throw new Error(
+        "a recovery drill must not write to the original cluster's backup: remove or change --backup-url; " +
+          `if this is no drill, run ${etcdutlCommand("recover-quorum", dataDir)} --cancel, and delete any file member/DRILL`,
+      );
   }
 
   /**
@@ -226,6 +237,11 @@ export class QuorumRecovery {
   async #begin(recovery: ForcedRecovery): Promise<string | undefined> {
     const clearance = await beginRecovery(this.#parts.ports, recovery);
     if ("refusal" in clearance) return clearance.refusal;
+
+    const { disk } = this.#parts.ports;
+    const { dataDir } = this.#parts.options;
+    const { backupUrl } = await readLocations(disk, dataDir);
+    if (recovery.request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
 
     const { loss } = clearance;
     const keepsWholeLog = recovery.request !== undefined || loss === "none";

@@ -10,6 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
+import { forgetFencedWitness, storeFencedWitness } from "./abandonment.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -81,6 +82,9 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
     await storePendingFence(ports.disk, { target, generationId, mayBeDrill, acceptsLoss });
   }
+
+  if (target === undefined) await forgetFencedWitness(ports.disk, memberPaths(survivor).member);
+  else await storeFencedWitness(ports.disk, { target, generationId });
 
   if (acceptsLoss) return { loss: "accepted" };
   if (plan.loss !== "none" || fenced instanceof Error) return { loss: "unknown" };

@@ -1,8 +1,11 @@
+export { findAbandonment, watchForAbandonment } from "./abandonment.ts";
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
 export { pendingFenceProblems, resumePendingFences } from "./pending-fence.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export {
+  markDrill,
   type RecoveryRequest,
+  readDrillMark,
   readLocations,
   readRequest,
   recordLocations,

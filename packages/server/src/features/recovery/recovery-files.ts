@@ -3,6 +3,7 @@
  *
  *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves anyone
  *   member/locations.json    the `--wal-dir` and `--backup-url` of the last start, for `etcdutl recover-quorum`
+ *   member/DRILL             on the copy of a drill: the backup URL of its original, which it must never use
  *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the volume
  */
 import { memberPaths } from "../../member/index.ts";
@@ -98,6 +99,16 @@ export async function recordLocations(disk: Disk, dataDir: string, { walDir, bac
   if (known.walDir === walDir && known.backupUrl === backupUrl) return;
 
   await replaceTextFile(disk, { path: locationsPath(dataDir), text: `${JSON.stringify({ walDir, backupUrl })}\n` });
+}
+
+/** Records durably that the data directory is a drill's copy of a member that has this backup URL. */
+export function markDrill(disk: Disk, dataDir: string, backupUrl: string): Promise<void> {
+  return replaceTextFile(disk, { path: `${memberDir(dataDir)}/DRILL`, text: backupUrl });
+}
+
+/** Returns the backup URL that `markDrill` has recorded, if any. */
+export function readDrillMark(disk: Disk, dataDir: string): Promise<string | undefined> {
+  return readTextFile(disk, `${memberDir(dataDir)}/DRILL`);
 }
 
 /** Returns the fields of the JSON object in a file's text, or undefined if it is malformed. */

@@ -68,7 +68,10 @@ export class FenceGuard {
     const nowMs = member.ports.clock.nowMs();
     const hasLeader = member.leaderId !== 0n;
     if (hasLeader || 2 * (connectedVoters(member).length + 1) > member.membership.voters.length) this.#quorumMs = nowMs;
-    if (monitor.fence?.isVoid === true && member.isLeader && nowMs >= this.#replacesAtMs) void this.#replace(monitor);
+
+    const { fence } = monitor;
+    if (fence?.isVoid === true && member.isLeader && nowMs >= this.#replacesAtMs)
+      void this.#replace(monitor, fence.payload);
 
     if (this.#fence() === undefined) this.#stopsAtMs = Number.POSITIVE_INFINITY;
     else if (member.isLeader) this.#stop();
@@ -112,16 +115,24 @@ export class FenceGuard {
     });
   }
 
-  /** Sets a new witness in the same store. The fenced one grants no vote, and would stop every member that joins. */
-  async #replace({ setting }: WitnessMonitor): Promise<void> {
+  /**
+   * Tells the survivor to stop, and sets a new witness in the same store. The fenced one grants no vote, and would stop every member
+   * that joins.
+   */
+  async #replace(monitor: WitnessMonitor, fence: Uint8Array): Promise<void> {
+    const { setting } = monitor;
     const member = this.#member;
     this.#replacesAtMs = Number.POSITIVE_INFINITY;
     if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
+    const next = { id: this.#nextId, url: setting.url };
 
-    const error = await this.#parts.replace(setting.id, { id: this.#nextId, url: setting.url }).then(
-      () => undefined,
-      (failure: Error) => failure,
-    );
+    let error: Error | undefined;
+    try {
+      await monitor.announceOverruling(fence);
+      await this.#parts.replace(setting.id, next);
+    } catch (failure) {
+      error = failure as Error;
+    }
 
     // Never retry an unsafe store, because a store with a race condition would eventually pass the probe.
     if (!(error instanceof WitnessError && error.failure === "unsafe"))

@@ -94,6 +94,23 @@ export class WitnessFence {
     const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
     return equalBytes(stored, fenced);
   }
+
+  /** Returns whether the old members have overruled a fence that this data directory wrote. */
+  async isOwnFenceOverruled(): Promise<boolean> {
+    const stored = await this.#place.store.read(objectName(this.#place, "overruled"));
+    return stored !== undefined && (await readOwnFences(this.#folder)).includes(fenceText(stored.bytes));
+  }
+}
+
+/** Tells the survivor that wrote `fence` that the old members go on in spite of it. Rejects if the store fails. */
+export async function announceOverruling(place: WitnessPlace, fence: Uint8Array): Promise<void> {
+  const { store } = place;
+  const name = objectName(place, "overruled");
+
+  const stored = await store.read(name);
+  if (stored !== undefined && equalBytes(stored.bytes, fence)) return;
+  if (!(await store.swap(name, { expected: stored?.version, bytes: fence })))
+    throw new WitnessError("contended", `${store.url} rejected the write of ${name}`);
 }
 
 /** Returns the name of the member whose quorum recovery has written a fence, for the messages of `member`. */

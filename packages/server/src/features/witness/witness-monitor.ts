@@ -12,7 +12,7 @@ import { checkedStep } from "./checked-step.ts";
 import { FenceMemory } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
-import { survivorName } from "./witness-fence.ts";
+import { announceOverruling, survivorName } from "./witness-fence.ts";
 import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
@@ -120,6 +120,12 @@ export class WitnessMonitor {
   /** Reads the record and the member's token: see `WitnessClient.inspect`. */
   async inspect(): ReturnType<WitnessClient["inspect"]> {
     return (await this.#connect()).client.inspect();
+  }
+
+  /** Records in the store that the cluster goes on in spite of `fence`: see `announceOverruling`. */
+  async announceOverruling(fence: Uint8Array): Promise<void> {
+    const { store } = await this.#connect();
+    await announceOverruling(placeOf(this.#member, { store, witnessId: this.setting.id }), fence);
   }
 
   /** Applies a step of the protocol to the record: see `WitnessClient.update`. */

@@ -3,6 +3,7 @@
  * witness at the same URL:
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
+ *   etcd-witness-<ID>/overruled         the fence that the old members have overruled (`witness-fence.ts`)
  *   etcd-witness-<ID>/token-<member>    the token that detects a cloned member (`clone-guard.ts`)
  *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
  */
@@ -25,8 +26,12 @@ export function folderOf(witnessId: bigint): string {
 }
 
 /** Returns the name of an object of the witness. */
-export function objectName({ witnessId, memberId }: WitnessPlace, kind: "record" | "token" | "probe"): string {
-  return `${folderOf(witnessId)}/${kind}${kind === "record" ? "" : `-${formatId(memberId)}`}`;
+export function objectName(
+  { witnessId, memberId }: WitnessPlace,
+  kind: "record" | "overruled" | "token" | "probe",
+): string {
+  const isShared = kind === "record" || kind === "overruled";
+  return `${folderOf(witnessId)}/${kind}${isShared ? "" : `-${formatId(memberId)}`}`;
 }
 
 /**
