@@ -1,6 +1,6 @@
 /** Tests `--join`, `--bootstrap-expect` and `etcdutl recover-quorum` on real processes, with and without authentication. */
 import assert from "node:assert/strict";
-import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { bin, EtcdProcess, endAll, eventually, freePorts, runProgram } from "../harness/index.ts";
@@ -32,6 +32,11 @@ async function etcdctl({ clientUrl }: Node, ...args: string[]): Promise<string> 
   const { code, stdout, stderr } = await runProgram(bin("etcdctl"), [...flags, ...args]);
   assert.equal(code, 0, stderr);
   return stdout;
+}
+
+/** Resolves once the log of one of the processes contains `text`. */
+function mentions(processes: readonly EtcdProcess[], text: string): Promise<true> {
+  return Promise.any(processes.map((one) => one.until(text, () => one.stderr.includes(text) || undefined)));
 }
 
 test("with the same --join flags, three members bootstrap, a wiped member rejoins, and a removed member rejoins after recover-quorum", async (t) => {
@@ -66,6 +71,51 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   assert.equal(await etcdctl(nodes[1], "get", "key", "--consistency=s"), "key\nvalue\n");
   await Promise.all([returning.stop(), survivor.stop()]);
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
+});
+
+test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and rejoin --keep-data stops that copy instead", async (t) => {
+  const directory = freshDirectory(t);
+  const [first, second, drill, copy] = (await nodesIn(directory, 4)) as [Node, Node, Node, Node];
+  const etcdutl = async (command: string, { dataDir }: Node, ...args: string[]) => {
+    const { code, stderr } = await runProgram(bin("etcdutl"), [command, "--data-dir", dataDir, ...args]);
+    assert.equal(code, 0, stderr);
+  };
+
+  mkdirSync(join(directory, "witness"));
+  const peers = ["--join", `${first.peerUrl},${second.peerUrl}`, "--bootstrap-expect", "2"];
+  const startPair = () =>
+    [first, second].map((node) => node.start(...peers, `--witness-url=file://${directory}/witness`));
+  const kill = (processes: EtcdProcess[]) => Promise.all(processes.map((one) => one.kill("SIGKILL")));
+  let pair = startPair();
+  await mentions(pair, "the witness is ready");
+  await kill(pair);
+
+  for (const { dataDir } of [drill, copy]) cpSync(first.dataDir, dataDir, { recursive: true });
+  await etcdutl("recover-quorum", drill, "--drill");
+  const practice = drill.start();
+  await practice.serving();
+  await practice.stop();
+
+  pair = startPair();
+  await Promise.all(pair.map((one) => one.serving()));
+  await etcdctl(first, "put", "key", "kept");
+  await kill(pair);
+
+  await etcdutl("recover-quorum", copy);
+  const survivor = copy.start();
+  await survivor.serving();
+  await survivor.stop();
+
+  pair = startPair();
+  await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
+  for (const node of [first, second]) await etcdutl("rejoin", node, "--keep-data");
+  await mentions(pair, "replace-witness");
+  await Promise.all(pair.map((one) => one.serving()));
+
+  const abandoned = copy.start();
+  await mentions([abandoned], '"code":"abandoned"');
+  assert.equal(await etcdctl(second, "get", "key"), "key\nkept\n");
+  await kill([...pair, abandoned]);
 });
 
 test("with authentication on and no peer mTLS, a member can join only with --join-token-file", async (t) => {

@@ -3,7 +3,7 @@ import type { StatusResponse } from "./protocol.ts";
 import { type DecisionWait, etcdutlCommand, type Quarantine } from "./quarantine.ts";
 
 /** The causes of a quarantine after which the data may be the best to recover from. */
-const leftBehindCodes: readonly string[] = ["reverted-holder", "generation", "fenced", "abandoned"];
+const leftBehindCodes: readonly string[] = ["reverted-holder", "generation", "fenced"];
 /** The causes after which the data is worth recovering from only if no other member is left. */
 const lastResortCodes: readonly string[] = ["diverged", "reverted"];
 

@@ -172,7 +172,7 @@ export class QuorumRecovery {
 
     const isNewDrill = (await readRequest(disk, dataDir))?.isDrill === true;
     const original = isNewDrill ? (await readLocations(disk, dataDir)).backupUrl : await readDrillMark(disk, dataDir);
-    if (original !== undefined && original === backupUrlOf(ports))
+    if (original !== undefined && folderOf(original) === folderOf(backupUrlOf(ports) ?? ""))
       throw new Error(
         "a recovery drill must not write to the original cluster's backup: remove or change --backup-url; " +
           `if this is no drill, run ${etcdutlCommand("recover-quorum", dataDir)} --cancel, and delete any file member/DRILL`,
@@ -266,6 +266,11 @@ function isInterrupted({ membership, commit }: Survivor, id: bigint): boolean {
 
 function backupUrlOf({ backup }: ForcedStartPorts): string | undefined {
   return backup?.url ?? backup?.store.url;
+}
+
+/** Returns a store's URL without its options and trailing slashes. */
+function folderOf(url: string): string {
+  return url.split("?")[0]!.replace(/\/+$/, "");
 }
 
 /** Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to detect copies. */

@@ -5,15 +5,15 @@
  */
 import { waitMs, within } from "../../lib/wait.ts";
 import { type Identity, type Member, memberPaths, type Supersession } from "../../member/index.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
 import { readOverruledFence } from "../witness/index.ts";
 import { type RecoveryPorts, signOfLifeMs, type WitnessTarget, withWitness } from "./consult-witness.ts";
 import { objectIn } from "./recovery-files.ts";
 import type { Directories } from "./survivor.ts";
 
-/** The timeout for reading the old witness. It is short, because a start must not depend on that witness. */
-const readMsMax = 2_000;
+/** The timeout for reading the old witness at a start. It is short, because a start must not depend on that witness. */
+const startReadMsMax = 2_000;
 
 /** A member whose store is open. */
 interface Recovered extends Identity {
@@ -38,24 +38,27 @@ export async function forgetFencedWitness(disk: Disk, memberDir: string): Promis
   await disk.syncDirectory(memberDir);
 }
 
-/** Returns why a member must wait for an operator, if it is a lone survivor whose fence the old members have overruled. */
-export async function findAbandonment(ports: RecoveryPorts, recovered: Recovered): Promise<Supersession | undefined> {
-  const { disk, clock } = ports;
+/**
+ * Returns why a starting member must wait for an operator, if it is a lone survivor whose fence the old members have overruled. A
+ * witness that responds too late is left to `watchForAbandonment`.
+ */
+export function findAbandonment(ports: RecoveryPorts, recovered: Recovered): Promise<Supersession | undefined> {
+  return within(ports.clock, startReadMsMax, readAbandonment(ports, recovered));
+}
+
+async function readAbandonment(ports: RecoveryPorts, recovered: Recovered): Promise<Supersession | undefined> {
+  const { disk } = ports;
   const { options, membership, clusterId, memberId } = recovered;
   const memberDir = memberPaths(options).member;
 
   const { witness, url, generation } = objectIn((await readTextFile(disk, pathIn(memberDir))) ?? "") ?? {};
   const witnessId = parseId(String(witness));
-  const isLoneSurvivor =
-    membership.voters.length === 1 && membership.generations.at(-1)?.id === parseId(String(generation));
+  const generationId = parseId(String(generation));
+  const isLoneSurvivor = membership.voters.length === 1 && membership.generations.some(({ id }) => id === generationId);
   if (witnessId === undefined || typeof url !== "string" || !isLoneSurvivor) return undefined;
 
   const target = { witnessId, url, epoch: 0, clusterId, memberId, memberDir };
-  const isOverruled = await within(
-    clock,
-    readMsMax,
-    withWitness(ports, target, (access) => access.isOwnFenceOverruled()),
-  );
+  const isOverruled = await withWitness(ports, target, (access) => access.isOwnFenceOverruled());
   const fence = `abandoned ${generation}`;
   if (isOverruled !== true || (await readOverruledFence({ disk, memberDir }))?.text === fence) return undefined;
 
@@ -70,21 +73,33 @@ export async function findAbandonment(ports: RecoveryPorts, recovered: Recovered
   };
 }
 
-/** Repeats `findAbandonment` and stops the member if need be, until it serves with other voters, which confirms the recovery. */
+/** Keeps looking for an abandonment and stops the member if need be, until it serves with other voters, which confirms the recovery. */
 export async function watchForAbandonment(ports: RecoveryPorts, member: Member): Promise<void> {
-  const { disk, clock } = ports;
-  const { lifetime, options } = member;
-  const memberDir = memberPaths(options).member;
+  while (!member.lifetime.isOver) {
+    const isSettled = await checkOnce(ports, member).catch((error: Error) => {
+      if (!(error instanceof DiskError)) throw error;
+      return false;
+    });
+    if (isSettled || member.lifetime.isOver) return;
 
-  while (!lifetime.isOver && (await disk.stat(pathIn(memberDir))) !== undefined) {
-    const hasGrown = member.serving && member.membership.voters.length > 1;
-    if (hasGrown) return await forgetFencedWitness(disk, memberDir);
-
-    const abandonment = await findAbandonment(ports, member);
-    if (lifetime.isOver) return;
-    if (abandonment !== undefined) return member.events.superseded.emit(abandonment);
-    await waitMs(clock, signOfLifeMs);
+    // A member that does not serve yet may still have to apply its recovery.
+    await waitMs(ports.clock, member.serving ? signOfLifeMs : member.options.electionMs);
   }
+}
+
+/** Returns whether the member needs no further check. */
+async function checkOnce(ports: RecoveryPorts, member: Member): Promise<boolean> {
+  const memberDir = memberPaths(member.options).member;
+  if ((await ports.disk.stat(pathIn(memberDir))) === undefined) return true;
+
+  if (member.serving && member.membership.voters.length > 1) {
+    await forgetFencedWitness(ports.disk, memberDir);
+    return true;
+  }
+
+  const abandonment = await readAbandonment(ports, member);
+  if (abandonment !== undefined && !member.lifetime.isOver) member.events.superseded.emit(abandonment);
+  return abandonment !== undefined;
 }
 
 function pathIn(memberDir: string): string {

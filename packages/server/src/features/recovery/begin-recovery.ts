@@ -8,15 +8,16 @@
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { memberPaths } from "../../member/index.ts";
-import type { ObjectStore } from "../../ports/index.ts";
+import { DiskError, type ObjectStore } from "../../ports/index.ts";
 import type { Generation } from "../../state/membership/index.ts";
-import { forgetFencedWitness, storeFencedWitness } from "./abandonment.ts";
+import { findAbandonment, forgetFencedWitness, storeFencedWitness } from "./abandonment.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
   type RecoveryPorts,
   signOfLifeMs,
   targetOf,
+  UnfinishedWatchError,
   type WitnessFinding,
   type WitnessTarget,
   withWitness,
@@ -59,6 +60,11 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     consultBackup(clock, { survivor, store: ports.backup?.store }),
     target && consultWitness(ports, survivor, { hasMoved, stoppedTokens: request?.stoppedTokens }),
   ]);
+
+  // Fail instead of canceling, because an ordinary start would run the copy of a drill as a member of the original cluster.
+  if (mayBeDrill && witness instanceof UnfinishedWatchError)
+    throw new Error(`cannot force a new cluster yet: the witness has failed: ${witness.message}`);
+
   const activity = witness instanceof Error ? undefined : witness;
   const isDrill = request?.isDrill === true || (mayBeDrill && activity !== undefined && looksLikeDrill(activity));
 
@@ -75,6 +81,9 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
 
+  const abandonment = await findAbandonment(ports, { ...survivor, options: survivor });
+  if (abandonment !== undefined && !acceptsLoss) return { refusal: abandonment.reason };
+
   const fenced = target && witness && (await fence(ports, { target, witness }));
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (target !== undefined && fenced instanceof Error) {
@@ -83,8 +92,14 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     await storePendingFence(ports.disk, { target, generationId, mayBeDrill, acceptsLoss });
   }
 
-  if (target === undefined) await forgetFencedWitness(ports.disk, memberPaths(survivor).member);
-  else await storeFencedWitness(ports.disk, { target, generationId });
+  if (abandonment !== undefined) await forgetFencedWitness(ports.disk, memberPaths(survivor).member);
+
+  // The witness may be fenced by now, so a full disk must not prevent the recovery.
+  if (target !== undefined)
+    await storeFencedWitness(ports.disk, { target, generationId }).catch((error: Error) => {
+      if (!(error instanceof DiskError)) throw error;
+      log.warn("failed to record the fenced witness", { error: error.message });
+    });
 
   if (acceptsLoss) return { loss: "accepted" };
   if (plan.loss !== "none" || fenced instanceof Error) return { loss: "unknown" };

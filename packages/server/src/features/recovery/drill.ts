@@ -3,6 +3,7 @@
  * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
 import type { Disk } from "../../ports/index.ts";
+import { forgetFencedWitness } from "./abandonment.ts";
 import type { WitnessActivity } from "./consult-witness.ts";
 import { pendingFolderIn } from "./pending-fence.ts";
 
@@ -14,8 +15,9 @@ export function looksLikeDrill({ mayBeServing, isCopy, holderId }: WitnessActivi
   return mayBeServing && (isCopy || holderId === undefined);
 }
 
-/** Durably removes the files with which a copy could write to its original's witness: the pending fences, and the token. */
+/** Durably removes the files that tie a copy to its original's witnesses, including its pending fences and its token. */
 export async function detachFromWitness(disk: Disk, memberDir: string): Promise<void> {
+  await forgetFencedWitness(disk, memberDir);
   await disk.remove(pendingFolderIn(memberDir));
   await disk.remove(`${memberDir}/witness-token`);
   await disk.syncDirectory(memberDir);

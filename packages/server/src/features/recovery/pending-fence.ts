@@ -19,6 +19,8 @@ export interface PendingFence {
   /** Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out to run. */
   readonly mayBeDrill: boolean;
   readonly acceptsLoss: boolean;
+  /** The hexadecimal ID of the member whose recovery has fenced the witness first, if one has. */
+  readonly rival?: string;
 }
 
 /** A pending fence, its file, and the running member that retries it. */
@@ -49,14 +51,20 @@ export async function resumePendingFences(ports: RecoveryPorts, member: Member):
 
 /** Returns the problem of each pending fence of a member, for `etcdctl doctor`. */
 export async function pendingFenceProblems(member: Member): Promise<doctorpb.Problem[]> {
-  return (await listPendingFences(member)).map(({ path }) => ({
-    message:
-      "its quorum recovery has not fenced the old witness yet, so old members may be serving too. Make that witness reachable. " +
-      `If it is lost for good, make sure that the old members are stopped, and delete ${path}`,
-    command: "",
-    loses: "",
-    isCritical: false,
-  }));
+  const problems = (await listPendingFences(member)).map(async ({ path }) => {
+    const { rival } = objectIn((await readTextFile(member.ports.disk, path)) ?? "") ?? {};
+    const message =
+      typeof rival === "string"
+        ? `${rivalRisk(rival)}. Stop one of them for good, and to keep this one, delete ${path}`
+        : "its quorum recovery has not fenced the old witness yet, so old members may be serving too. Make that witness reachable. " +
+          `If it is lost for good, make sure that the old members are stopped, and delete ${path}`;
+    return { message, command: "", loses: "", isCritical: rival !== undefined };
+  });
+  return await Promise.all(problems);
+}
+
+function rivalRisk(rivalId: string): string {
+  return `the old witness shows another quorum recovery, on member ${rivalId}, so two recovered clusters may be serving`;
 }
 
 async function listPendingFences({ ports: { disk }, options }: Member): Promise<{ witnessId: bigint; path: string }[]> {
@@ -132,7 +140,7 @@ async function keepTrying(ports: RecoveryPorts, retry: Retry): Promise<void> {
   }
 }
 
-/** Makes one attempt. Stops the member instead if the witness shows another recovery, which would have had this one refused. */
+/** Makes one attempt. Does not replace the fence of another recovery, which would have had this one refused. */
 async function tryFence(witness: WitnessFence, retry: Retry): Promise<"fenced" | "drill" | Error> {
   const { member, target, mayBeDrill, acceptsLoss } = retry;
   const { ports, lifetime, memberId } = member;
@@ -148,19 +156,30 @@ async function tryFence(witness: WitnessFence, retry: Retry): Promise<"fenced" |
 
   const fence = fenceText(evidence.payload);
   if (evidence.rivalId !== undefined && !acceptsLoss && fence !== overruled?.text) {
-    const reason =
-      `the witness shows another quorum recovery, on member ${formatId(evidence.rivalId)}, so two recovered clusters may be serving; ` +
-      "stop one for good, and to keep this one, run etcdutl rejoin --keep-data (docs/disaster-recovery.md)";
-    member.events.superseded.emit({
-      code: "fenced",
-      reason,
-      loses: "this cluster's history",
-      mayKeepData: true,
-      fence,
-    });
+    await reportRival(retry, { rival: formatId(evidence.rivalId), fence });
     return new Error("another recovery has fenced it");
   }
   return (await witness.fence(evidence)) ? "fenced" : new Error("another member is using the witness");
+}
+
+/** Stops a lone survivor. A cluster that has grown would go on without it, so there the rival is recorded for `etcdctl doctor`. */
+async function reportRival(retry: Retry, { rival, fence }: { rival: string; fence: string }): Promise<void> {
+  const { member, target, generationId, mayBeDrill, acceptsLoss } = retry;
+  const pending = { target, generationId, mayBeDrill, acceptsLoss };
+  const { disk } = member.ports;
+
+  if (member.membership.voters.length > 1) {
+    if ((await disk.stat(retry.path)) !== undefined) await storePendingFence(disk, { ...pending, rival });
+    return;
+  }
+
+  member.events.superseded.emit({
+    code: "fenced",
+    reason: `${rivalRisk(rival)}; stop one for good, and to keep this one, run etcdutl rejoin --keep-data (docs/disaster-recovery.md)`,
+    loses: "this cluster's history",
+    mayKeepData: true,
+    fence,
+  });
 }
 
 /** Returns the folder of the pending fences, given the folder `member` of a data directory. */

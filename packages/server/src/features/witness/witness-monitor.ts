@@ -5,6 +5,7 @@
  */
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../../lib/assert.ts";
+import { equalBytes } from "../../lib/bytes.ts";
 import { type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
@@ -122,9 +123,10 @@ export class WitnessMonitor {
     return (await this.#connect()).client.inspect();
   }
 
-  /** Records in the store that the cluster goes on in spite of `fence`: see `announceOverruling`. */
+  /** Records in the store that the cluster goes on in spite of `fence`. Rejects if the record has a later fence by now. */
   async announceOverruling(fence: Uint8Array): Promise<void> {
-    const { store } = await this.#connect();
+    const { store, client } = await this.#connect();
+    if (!equalBytes((await client.inspect()).payload, fence)) throw new Error("the record no longer has that fence");
     await announceOverruling(placeOf(this.#member, { store, witnessId: this.setting.id }), fence);
   }
 
