@@ -65,7 +65,13 @@ export async function checkBackup(world: OperationsWorld): Promise<void> {
 
   for (let waitedMs = 0, pauseMs = 2_000; waitedMs < backupMsMax; waitedMs += pauseMs, pauseMs *= 2) {
     await world.pass(pauseMs);
-    const replay = await world.storage.archive.restore();
+
+    // A new uploader that lacks the missing entries leaves a gap, until its snapshot is uploaded.
+    const replay = await world.storage.archive.restore().catch((error: Error) => {
+      if (!error.message.startsWith("the archive has a gap")) throw error;
+    });
+    if (replay === undefined) continue;
+
     const history = historyOf(replay.state);
     replay.close();
     if (history.includes(write)) return;

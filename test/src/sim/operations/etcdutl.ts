@@ -46,9 +46,12 @@ export async function recoverQuorum(
   // After an earlier fork, a write's index does not show which branch it is on, so also look for the write in this machine's WAL.
   const lastKept = Number(/Loses: [^.]*after index (\d+)/.exec(report)?.[1] ?? result.plan!.index);
   const wal = await volume.walText();
-  const kept = ledger.acknowledged.filter(
+  const stored = ledger.acknowledged.filter(
     ({ index, write }) => index <= lastKept && (!ledger.mayFork || wal.includes(keyOf(write))),
   );
+
+  // The WAL's bytes also have the entries that a later leader has replaced, so follow the branch of the last write.
+  const kept = stored.filter(({ write }) => !ledger.mayFork || stored.at(-1)!.history.includes(write));
   const writes = ledger.acknowledged.map(({ write }) => write).filter((write) => wal.includes(keyOf(write)));
   ledger.announce({ kept: kept.map(({ write }) => write), discardsOthers: acceptsLoss, survivor: { volume, writes } });
   return result;
