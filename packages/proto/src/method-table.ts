@@ -184,6 +184,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true },
     Set: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
     Remove: { permission: "root", kind: "admin", ...writes, retry: "repeat", isProposedWithoutUser: true },
+    Forget: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true },
   },
   Election: {
     Campaign: { permission: "handler", kind: "write", ...writes, isComposed: true, isBlocking: true },

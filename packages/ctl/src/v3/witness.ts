@@ -63,23 +63,44 @@ const removeCommand: Command<Session> = {
   },
 };
 
+const forgetCommand: Command<Session> = {
+  use: "forget <folder>",
+  short: "Stops fencing and watching an old witness, which a quorum recovery has dropped",
+  long: `Stops fencing and watching an old witness, which a quorum recovery has dropped. "witness status" lists the folders.
+Make sure first that no data directory from before the recovery is started again: this cluster would not notice that it serves too.
+A majority of the members must be running.`,
+  argumentCount: 1,
+  async run(session) {
+    await session.call(services.Witness.Forget, { folder: session.args[0]! });
+    session.show({ simple: () => ["Old witness forgotten\n"], json: () => "{}" });
+  },
+};
+
 /** Defines the command `etcdctl witness`. */
 export const witnessCommand: Command<Session> = {
   use: "witness <subcommand>",
   short: "Witness related commands. Use `etcdctl witness --help` to see subcommands",
   long: "Witness related commands",
   group: helpTitles.cluster,
-  commands: [removeCommand, setCommand, statusCommand],
+  commands: [forgetCommand, removeCommand, setCommand, statusCommand],
 };
 
-function show(session: Session, { state, url, folder, problems }: witnesspb.WitnessStatusResponse): void {
-  const lines = [["state", state], ["url", url], ["folder", folder], ...problems.map((text) => ["problem", text])];
+function show(session: Session, status: witnesspb.WitnessStatusResponse): void {
+  const { state, url, folder, problems, oldWitnesses } = status;
+  const lines = [
+    ["state", state],
+    ["url", url],
+    ["folder", folder],
+    ...oldWitnesses.map((old) => ["old witness", `${old.folder} at ${old.url}`]),
+    ...problems.map((text) => ["problem", text]),
+  ];
+
   session.show({
     simple: () => lines.filter(([, value]) => value !== "").map(([title, value]) => `${title}: ${value}\n`),
     table: () => ({
       titles: ["state", "url", "folder", "problems"],
-      rows: [[state, url, folder, problems.join("; ")]],
+      rows: [[state, url, folder, problems.join("; ")], ...oldWitnesses.map((old) => ["old", old.url, old.folder, ""])],
     }),
-    json: () => JSON.stringify({ state, url, folder, problems }),
+    json: () => JSON.stringify({ state, url, folder, problems, ...(oldWitnesses.length > 0 && { oldWitnesses }) }),
   });
 }

@@ -224,10 +224,13 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   walpb.Snapshot,
   witnesspb.WitnessStatusRequest,
   witnesspb.WitnessStatusResponse,
+  witnesspb.OldWitness,
   witnesspb.WitnessSetRequest,
   witnesspb.WitnessSetResponse,
   witnesspb.WitnessRemoveRequest,
   witnesspb.WitnessRemoveResponse,
+  witnesspb.WitnessForgetRequest,
+  witnesspb.WitnessForgetResponse,
   witnesspb.WitnessReport,
   witnesspb.WitnessPeerRequest,
 ];

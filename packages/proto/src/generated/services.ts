@@ -129,5 +129,6 @@ export const services = {
     Status: { path: "/witnesspb.Witness/Status", request: witnesspb.WitnessStatusRequest, response: witnesspb.WitnessStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessStatusRequest, witnesspb.WitnessStatusResponse>,
     Set: { path: "/witnesspb.Witness/Set", request: witnesspb.WitnessSetRequest, response: witnesspb.WitnessSetResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessSetRequest, witnesspb.WitnessSetResponse>,
     Remove: { path: "/witnesspb.Witness/Remove", request: witnesspb.WitnessRemoveRequest, response: witnesspb.WitnessRemoveResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessRemoveRequest, witnesspb.WitnessRemoveResponse>,
+    Forget: { path: "/witnesspb.Witness/Forget", request: witnesspb.WitnessForgetRequest, response: witnesspb.WitnessForgetResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<witnesspb.WitnessForgetRequest, witnesspb.WitnessForgetResponse>,
   },
 } as const;

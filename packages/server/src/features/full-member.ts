@@ -20,7 +20,7 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
-import { pendingFenceProblems } from "./recovery/index.ts";
+import { OldWitnesses } from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
 import { Witness, type WitnessOptions } from "./witness/index.ts";
 
@@ -81,16 +81,17 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const backup = ports.backup && new Backup(member, ports.backup, (parent) => replica.isPromotedFrom(parent));
   const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;
   const witness = new Witness(member, ports.witness);
+  const oldWitnesses = new OldWitnesses(member, ports.witness);
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
 
   const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
   const doctor = new Doctor(member, ports.peerClient);
   doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
   doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
-  doctor.addCheck("members", async () => ({ problems: await pendingFenceProblems(member) }));
+  doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
-  local.services.add([witness, autopilot, memory, replica, backup, rejoin, initialAuth]);
+  local.services.add([witness, oldWitnesses, autopilot, memory, replica, backup, rejoin, initialAuth]);
   return { extensions, overload, traffic, replica, autopilot, doctor, witness, backupStatus: () => backup?.status() };
 }
 

@@ -19,7 +19,7 @@ import type {
   Random,
 } from "../ports/index.ts";
 import type { Extension } from "../state/apply/index.ts";
-import type { Generation } from "../state/membership/index.ts";
+import type { Generation, OldWitnessChange } from "../state/membership/index.ts";
 import type { WalTuning } from "../storage/wal/index.ts";
 import type { AutoCompactionPolicy } from "./leader/auto-compactor.ts";
 
@@ -67,6 +67,8 @@ export interface AutopilotSettings {
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
   readonly keepsWholeLog: boolean;
+  /** The change of the old witnesses that takes effect with the generation. */
+  readonly oldWitness?: OldWitnessChange | undefined;
 }
 
 /** The settings of a member. Names and defaults follow etcd's flags. */

@@ -68,3 +68,12 @@ export async function rejoin(world: OperationsWorld, { name, volume, process }: 
   if (loses !== "") world.ledger.release(volume);
   if (code === "removed") world.ledger.noteRemoval(volume);
 }
+
+/** Runs `etcdutl rejoin --keep-data` on a machine, if its server waits because of a fence. */
+export async function keepData(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
+  if (!["fenced", "abandoned"].includes(process?.waiting?.code ?? "")) return;
+
+  world.note(`$ etcdutl rejoin --keep-data on ${name}`);
+  await requestRejoin(volume.disk, { dataDir, keepsData: true });
+  world.count("overruled fences");
+}

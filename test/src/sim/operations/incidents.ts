@@ -7,6 +7,8 @@ import type { Excuse } from "../excuses.ts";
 import { canTell, excuseLaterFork, revert } from "./blind-spots.ts";
 import { checkBackup, checkDoctor, checkOk } from "./check-doctor.ts";
 import { recoverQuorum } from "./etcdutl.ts";
+import { abandonRecovery, drill, recoverBehindPartition } from "./fence-incidents.ts";
+import { becomesRedundant, heal } from "./heal.ts";
 import { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 import { followAdvice } from "./operator.ts";
@@ -17,9 +19,6 @@ type Incident = (world: OperationsWorld, machine: Machine) => Promise<void> | vo
 
 /** The time that a starting member needs to check its own state with its peers. */
 const startMs = 3_000;
-
-/** The time in which a survivor retries its fence, and the other members then find it. */
-const fenceMsMax = 30_000;
 
 const lostLog: Excuse = {
   name: "exit on a reverted or empty disk without --join",
@@ -73,6 +72,7 @@ export const incidents = {
   interruptRecovery,
   recoverOnImage,
   recoverBehindPartition,
+  abandonRecovery,
   drill,
   removeLiveMember,
   unmountBackup,
@@ -80,17 +80,6 @@ export const incidents = {
 
 /** The name of a fault or mistake. */
 export type IncidentName = keyof typeof incidents;
-
-/** Ends all faults of the network, the storage and the disks, and starts the machines that are down. */
-export function heal({ network, storage, machines }: OperationsWorld): void {
-  network.isolated = new Set();
-  network.unplugged.clear();
-  storage.heal();
-  for (const machine of machines) {
-    machine.volume.resume();
-    machine.start();
-  }
-}
 
 function blackout({ machines }: OperationsWorld): void {
   for (const machine of machines) machine.crash({ isPowerCut: true });
@@ -351,51 +340,6 @@ async function recoverOnImage(world: OperationsWorld, machine: Machine): Promise
   await world.pass(startMs);
 }
 
-/**
- * Recovers a machine that is cut off from the others, and sometimes from the witness. The others are running, or return afterwards.
- * Once both sides have had time to use the witness, at most one may commit.
- */
-async function recoverBehindPartition(world: OperationsWorld, survivor: Machine): Promise<void> {
-  if (!world.features.hasWitness || !(await becomesRedundant(world))) return;
-  const witnessId = survivor.member?.cluster.witness?.setting?.id;
-  if (witnessId === undefined) return;
-
-  const others = world.machines.filter((other) => other !== survivor);
-  world.network.isolated = new Set([survivor.host]);
-  if (world.oneIn(2)) for (const other of others) other.stop();
-  if (world.oneIn(2)) world.storage.cutOff.add(survivor.host);
-
-  await recoverQuorum(world, { machine: survivor, acceptsLoss: world.oneIn(2) });
-  survivor.start();
-  await world.commits([survivor], 20_000);
-  if (world.oneIn(2)) survivor.crash({ isPowerCut: true });
-  for (const other of others) other.start();
-
-  world.storage.heal();
-  await world.pass(fenceMsMax);
-  if ((await world.commits([survivor], 2_000)) && (await world.commits(others, 2_000)))
-    world.complain("the old and the recovered cluster both commit, although both can use the witness");
-}
-
-/** Runs a recovery drill on a copy of a machine's disk, in some runs while production is down. Production must not notice it. */
-async function drill(world: OperationsWorld, { volume }: Machine): Promise<void> {
-  if (!(await becomesRedundant(world))) return;
-  const copy = new Machine(world, { name: "drill", host: world.newHost(), flags: () => [] });
-  copy.volume = volume.copy();
-  await world.pass(world.pick([0, 12_000]));
-  if (world.oneIn(2)) for (const machine of world.machines) machine.stop();
-
-  await recoverQuorum(world, { machine: copy, isDrill: true });
-  copy.start();
-  if (!(await world.until(() => copy.member?.serving === true, 10_000))) world.complain("the drill does not start");
-
-  heal(world);
-  await world.pass(12_000);
-  copy.stop();
-  if (world.machines.some(({ process }) => process?.waiting?.code === "fenced"))
-    world.complain("a drill has stopped production");
-}
-
 async function removeLiveMember(world: OperationsWorld, { member }: Machine): Promise<void> {
   if (member !== undefined)
     await new Terminal(world).etcdctlAt(world.machines, ["member", "remove", formatId(member.memberId)]);
@@ -411,16 +355,4 @@ async function unmountBackup(world: OperationsWorld): Promise<void> {
   blackout(world);
   await world.pass(8_000);
   if ((await checkDoctor(world)).status === "ok") await checkBackup(world);
-}
-
-/**
- * Heals all faults. Returns whether all members then become healthy voters that do not depend on the witness, and each
- * acknowledges a write.
- */
-async function becomesRedundant(world: OperationsWorld): Promise<boolean> {
-  heal(world);
-  if (!(await world.until(() => world.isRedundant(), 8_000))) return false;
-
-  for (const machine of world.machines) if (!(await world.commits([machine], 3_000))) return false;
-  return world.isRedundant();
 }

@@ -47,14 +47,13 @@ export function ignoringFences(): ProcessMutation {
   };
 }
 
-/** Returns a mutation in which a survivor never fences a witness that was unreachable during its recovery. */
-export function forgettingPendingFences(): ProcessMutation {
+/** Returns a mutation in which a recovered cluster never uses its old witness again, once `isForgotten` holds for a member. */
+export function forgettingOldWitnesses(isForgotten: (member: Member) => boolean = () => true): ProcessMutation {
   return {
-    ports: (ports) => {
-      const { disk } = ports as typeof ports & MemberPorts;
-      const readdir = disk.readdir.bind(disk);
-      disk.readdir = async (path) => (path.endsWith("/pending-fences") ? [] : readdir(path));
-      return ports;
+    member: (member) => {
+      const { membership } = member;
+      const actual = () => Reflect.get(Object.getPrototypeOf(membership), "oldWitnesses", membership);
+      Object.defineProperty(membership, "oldWitnesses", { get: () => (isForgotten(member) ? [] : actual()) });
     },
   };
 }

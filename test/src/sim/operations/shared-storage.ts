@@ -43,6 +43,13 @@ export class SharedStorage {
     this.#copies.clear();
   }
 
+  /** Makes an object of the witness missing. Returns the function that puts it back. */
+  hide(name: string): () => void {
+    const bytes = this.#witness.get(name)!;
+    this.#witness.delete(name);
+    return () => void this.#witness.set(name, bytes);
+  }
+
   /** Returns whether the witness still has one of the tokens in a member's token file. */
   hasToken(tokenFile: string): boolean {
     const known = tokenFile.trimEnd().split(" ");

@@ -5,7 +5,7 @@ import type { ProcessMutation } from "../process-mutation.ts";
 import type { IncidentName } from "./incidents.ts";
 import {
   askingOneMember,
-  forgettingPendingFences,
+  forgettingOldWitnesses,
   ignoringFences,
   judgingByReads,
   keepingRequestFiles,
@@ -72,11 +72,19 @@ const pins: readonly Pin[] = [
   },
   {
     defect: "a recovery that leaves an unreachable witness to the old members",
-    mutate: forgettingPendingFences,
+    mutate: forgettingOldWitnesses,
     features: pair,
     script: ["recoverBehindPartition"],
     seed: 1,
     complaint: /both commit, although both can use the witness/,
+  },
+  {
+    defect: "a recovered cluster that serves beside the history that was kept, because it has gained a voter",
+    mutate: () => forgettingOldWitnesses(({ membership }) => membership.voters.length > 1),
+    features: { ...pair, size: 4 },
+    script: ["abandonRecovery"],
+    seed: 1,
+    complaint: /both commit, although an operator has chosen/,
   },
   {
     defect: "a doctor that overlooks a second leader",

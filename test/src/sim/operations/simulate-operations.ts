@@ -6,7 +6,8 @@ import { describeError } from "../bugs.ts";
 import type { ExcuseCounts } from "../excuses.ts";
 import type { ProcessMutation } from "../process-mutation.ts";
 import { checkDoctor } from "./check-doctor.ts";
-import { heal, type IncidentName, incidents } from "./incidents.ts";
+import { heal } from "./heal.ts";
+import { type IncidentName, incidents } from "./incidents.ts";
 import { type Features, historyOf, OperationsWorld, RunFailedError } from "./operations-world.ts";
 import { repair } from "./repair.ts";
 

@@ -157,7 +157,7 @@ test("a survivor fences the witness even if its disk has no room to remember the
   const { disk } = follower.volume;
   const open = disk.open.bind(disk);
   disk.open = (path, mode) =>
-    /witness-fence|fenced-witness/.test(path) && mode !== "read"
+    /witness-fence/.test(path) && mode !== "read"
       ? Promise.reject(new DiskError("ENOSPC", { operation: "open", path }))
       : open(path, mode);
   await site.startAlone(follower);

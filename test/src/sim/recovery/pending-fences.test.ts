@@ -1,31 +1,129 @@
 /** Tests recoveries during which the witness is unreachable, so that it must be fenced later. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { formatId } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
+import { witnessUrl } from "../operations/shared-storage.ts";
+import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { allWait, degradedPair, forcedCopy, keepData, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
+import {
+  allWait,
+  degradedPair,
+  forcedCopy,
+  grow,
+  keepData,
+  outdatedImage,
+  pair,
+  partitionedSites,
+  problemsAt,
+} from "./witness-site.ts";
 
-const pendingFolder = `${dataDir}/member/pending-fences`;
-
-test("a recovered cluster that has grown reports another recovery's fence as critical", async () => {
-  const { site, survivor, majority } = await partitionedSites({ joins: true, size: 3 });
-  const [rival, joiner] = majority as [Machine, Machine];
+/** Returns a recovered cluster of three voters that cannot reach its old witness, and the stopped old `majority`. */
+async function pendingRecovery() {
+  const { site, survivor, majority } = await partitionedSites({ joins: true });
   site.stopAll();
-  site.isolate(rival);
-  site.world.storage.cutOff.add(survivor.host);
-  for (const machine of [rival, survivor]) {
-    await site.recover(machine);
-    await site.startAlone(machine);
-  }
-  joiner.replaceVolume();
-  await site.until(() => survivor.member?.membership.voters.length === 2);
+  const { cutOff } = site.world.storage;
+  cutOff.add(survivor.host);
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+
+  const recovered = await grow(site, survivor, { reachesStorage: false });
+  return { site, survivor, majority, recovered };
+}
+
+test("all members of a recovered cluster wait if the witness returns with another recovery's fence", async () => {
+  const { site, majority, recovered } = await pendingRecovery();
+  const rival = majority[0]!;
+  await site.recover(rival);
+  await site.startAlone(rival);
 
   site.world.storage.heal();
-  await site.pass(20_000);
-  const { members } = await site.finish(survivor.member!.doctor.examine());
-  const problems = members.flatMap(({ report }) => report?.problems ?? []).filter(({ isCritical }) => isCritical);
-  assert.match(problems[0]!.message, /two recovered clusters may be serving/);
+  await allWait(site, recovered);
+  await site.put(rival, "kept");
+
+  await keepData(recovered);
+  await allWait(site, [rival]);
+  await site.put(recovered[1]!, "later");
+});
+
+test("the other members write the pending fence after the survivor has been replaced", async () => {
+  const { site, survivor, majority, recovered } = await pendingRecovery();
+  const heir = recovered[1]!;
+  survivor.stop();
+  await site.put(heir, "new");
+  const survivorId = heir.member!.membership.generations.at(-1)!.survivorId;
+  await new Terminal(site.world).etcdctlAt([heir], ["member", "remove", formatId(survivorId)]);
+  assert.match(await problemsAt(site, heir), /has not fenced the old witness yet/);
+
+  for (const machine of majority) machine.start();
+  site.world.storage.heal();
+  await allWait(site, majority);
+
+  // The cluster has recorded the fence, so a later outage of the old witness is no problem, even after a restart.
+  await site.pass(15_000);
+  for (const machine of recovered.slice(1)) {
+    site.world.storage.cutOff.add(machine.host);
+    machine.crash();
+  }
+  await site.put(heir, "later");
+  assert.equal(await problemsAt(site, heir), "");
+});
+
+test("the command that doctor names for a lost witness ends the warning on all members", async () => {
+  const { site, survivor } = await pendingRecovery();
+  const terminal = new Terminal(site.world);
+  const [, folder = ""] = /etcdctl witness forget (\S+)/.exec(await problemsAt(site, survivor))!;
+  const status = async () => (await terminal.etcdctlAt([survivor], ["witness", "status"])).output;
+  assert.match(await status(), new RegExp(`old witness: ${folder} at `));
+
+  assert.equal((await terminal.etcdctlAt([survivor], ["witness", "forget", "etcd-witness-1"])).code, 1);
+  assert.equal((await terminal.etcdctlAt([survivor], ["witness", "forget", folder])).code, 0);
+  assert.equal(await problemsAt(site, survivor), "");
+  assert.doesNotMatch(await status(), /old witness/);
+});
+
+test("a pending fence that accepts the loss replaces another recovery's fence, but not that of a later one", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  const [earlier, later] = majority as [Machine, Machine];
+  site.stopAll();
+  await site.recover(earlier);
+  await site.startAlone(earlier);
+
+  site.world.storage.cutOff.add(survivor.host);
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  site.world.storage.heal();
+  await allWait(site, [earlier]);
+  await site.pass(5_000);
+
+  await site.recover(later, { acceptsLoss: true });
+  await site.startAlone(later);
+  assert.equal(survivor.process?.waiting?.code, "fenced");
+  await site.pass(25_000);
+  await site.put(later, "later");
+});
+
+test("a cluster that depends on its new witness keeps committing when it writes the pending fence", async () => {
+  const { site, leader, follower: survivor } = await degradedPair();
+  leader.stop();
+  const { storage } = site.world;
+  storage.cutOff.add(survivor.host);
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  const [, joiner] = await grow(site, survivor, { count: 1, reachesStorage: false });
+
+  // Keep the old witness unreadable while the new one, in the same store, is set and held.
+  const restore = storage.hide(`etcd-witness-${formatId(survivor.member!.membership.oldWitnesses[0]!.id)}/record`);
+  storage.heal();
+  await new Terminal(site.world).etcdctlAt([survivor], ["witness", "set", witnessUrl]);
+  joiner!.stop();
+  await site.put(survivor, "degraded");
+
+  restore();
+  await site.logged(/fenced the old witness/);
+  await site.pass(15_000);
+  await site.put(survivor, "later");
 });
 
 test("a survivor that finds another recovery's fence when the witness returns waits, until an operator keeps it", async () => {
@@ -57,15 +155,11 @@ for (const restarts of [0, 2]) {
       await site.startAlone(follower);
     }
 
-    const findings = async () => {
-      const { members } = await site.finish(follower.member!.doctor.examine());
-      return JSON.stringify(members[0]!.report!.problems);
-    };
-    assert.match(await findings(), /has not fenced the old witness yet/);
+    assert.match(await problemsAt(site, follower), /has not fenced the old witness yet/);
 
     site.world.storage.heal();
     await site.waits(leader, "fenced");
-    assert.doesNotMatch(await findings(), /has not fenced/);
+    assert.doesNotMatch(await problemsAt(site, follower), /has not fenced/);
   });
 }
 
@@ -98,24 +192,23 @@ test("--force-new-cluster at a new address fences a witness that returns togethe
   await allWait(site, majority);
 });
 
-test("the pending fence of a recovery that never took place is dropped", async () => {
-  const { site, leader, follower } = await RecoverySite.start(pair);
-  follower.stop();
-  const abandoned = forcedCopy(site, follower.volume.copy());
-  site.world.storage.cutOff.add(abandoned.host);
-  await site.startAlone(abandoned);
-  abandoned.stop();
+test("a pending fence replaces the fence of the same survivor's interrupted attempt", async () => {
+  const { site, survivor } = await partitionedSites();
+  site.stopAll();
+  const unchanged = survivor.volume.copy();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
 
-  // These files on the unchanged data are what a crash leaves just before the log is changed.
-  const { disk } = follower.volume;
-  await disk.mkdir(pendingFolder);
-  for (const name of await abandoned.volume.disk.readdir(pendingFolder)) {
-    const text = abandoned.volume.textOf(`${pendingFolder}/${name}`).replace('"mayBeDrill":true', '"mayBeDrill":false');
-    disk.place(`${pendingFolder}/${name}`, new TextEncoder().encode(text));
-  }
+  // The unchanged data with the survivor's record of its fence is what a crash leaves just before the log is changed.
+  const path = `${dataDir}/member/witness-fence`;
+  unchanged.disk.place(path, survivor.volume.disk.contents(path));
+  survivor.stop();
+  survivor.volume = unchanged;
+  site.world.storage.cutOff.add(survivor.host);
+  await site.recover(survivor);
+  await site.startAlone(survivor);
 
-  await site.startAll();
-  await site.pass(35_000);
-  assert.deepEqual(await disk.readdir(pendingFolder), []);
-  await site.put(leader, "later");
+  site.world.storage.heal();
+  await site.logged(/fenced the old witness/);
+  await site.put(survivor, "later");
 });

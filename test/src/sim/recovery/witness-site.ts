@@ -58,6 +58,47 @@ export async function fencedPair() {
   return cluster;
 }
 
+/**
+ * Lets `count` new machines join the cluster of `survivor`, cut off from all others like the survivor. Returns that cluster's
+ * machines once all are voters.
+ */
+export async function grow(
+  site: RecoverySite,
+  survivor: Machine,
+  { count = 2, reachesStorage = true } = {},
+): Promise<Machine[]> {
+  const { world } = site;
+  const side = [survivor];
+  for (let added = 0; added < count; added++) {
+    const host = world.newHost();
+    if (!reachesStorage) world.storage.cutOff.add(host);
+    side.push(new Machine(world, { name: `new-${host}`, host, flags: () => world.flagsFor(side, { joins: true }) }));
+  }
+
+  world.strangers.push(...side.slice(1));
+  site.isolate(...side);
+  for (const machine of side) machine.start();
+  await site.until(() =>
+    side.every(({ member }) => member?.serving && member.membership.voters.length === side.length),
+  );
+  return side;
+}
+
+/** Returns the `recovered` cluster of three voters, cut off from an old `majority` that waits as `fenced`. */
+export async function grownRecovery() {
+  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+  return { site, leader, survivor, majority, recovered: await grow(site, survivor) };
+}
+
+/** Returns the messages of the problems that the members of a machine's cluster report to `doctor`. */
+export async function problemsAt(site: RecoverySite, { member }: Machine): Promise<string> {
+  const { members } = await site.finish(member!.doctor.examine());
+  return members.flatMap(({ report }) => report?.problems.map(({ message }) => message) ?? []).join("\n");
+}
+
 /** Waits until all these machines wait for an operator with the reason `code`. */
 export function allWait(site: RecoverySite, machines: readonly Machine[], code = "fenced"): Promise<void> {
   return site.until(() => machines.every(({ process }) => process?.waiting?.code === code));

@@ -8,5 +8,6 @@ export function witnessHandlers(member: V3Member): Handlers<"Witness"> {
     Status: unary((_request, reply) => void member.witness.status().then((status) => reply(undefined, status), reply)),
     Set: unary(({ url }, reply) => void member.witness.set(url).then(() => reply(undefined, {}), reply)),
     Remove: unary((_request, reply) => void member.witness.remove().then(() => reply(undefined, {}), reply)),
+    Forget: unary(({ folder }, reply) => void member.witness.forget(folder).then(() => reply(undefined, {}), reply)),
   };
 }

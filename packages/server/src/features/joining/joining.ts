@@ -29,8 +29,8 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
-import { findAbandonment } from "../recovery/index.ts";
-import { overruleFence, readOverruledFence } from "../witness/index.ts";
+import { findSupersession } from "../recovery/index.ts";
+import { overruleFence, readOverruledSurvivor } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
@@ -127,8 +127,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#start = async (memberPorts, memberOptions, callbacks) => {
       const onStoreOpened = this.#loaded.bind(this);
       const storedSamples = await readTermSamples(ports.disk, options);
-      const overruled = await readOverruledFence({ disk: ports.disk, memberDir: memberPaths(options).member });
-      this.#generation.overruledId = overruled?.survivorId;
+      const memberDir = memberPaths(options).member;
+      this.#generation.overruledId = await readOverruledSurvivor({ disk: ports.disk, memberDir });
 
       const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>
@@ -188,7 +188,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const own = { ...callbacks, onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
     const member = await this.#startWhenAllowed(own).finally(() => this.waiting.clear());
     if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
-    await this.#recovery.finish(member).catch((error) => member.stop().then(() => Promise.reject(error)));
+    await this.#recovery.finish().catch((error) => member.stop().then(() => Promise.reject(error)));
     return member;
   }
 
@@ -404,9 +404,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
     const isForced = this.#recovery.startOptions.forceNewCluster;
-    const opened = { ...identity, membership, options: this.#options };
-    const abandonment = isForced ? undefined : await findAbandonment(this.#ports, opened);
-    if (abandonment !== undefined) throw new QuarantineError(abandonment);
+    const { raftLog } = this.#generation;
+    assert(raftLog !== undefined, "the WAL is opened before the store");
+
+    const opened = { ...this.#options, ...identity, history: { raftLog, appliedIndex, membership } };
+    const superseded = isForced ? undefined : await findSupersession(this.#ports, opened);
+    if (superseded !== undefined) throw new QuarantineError(superseded.stop);
 
     // Also ask the members that `--join` does not list whether this member was removed. After machines were replaced, `--join` may
     // omit the survivor of a quorum recovery, and the members that the recovery removed could otherwise elect their own leader.

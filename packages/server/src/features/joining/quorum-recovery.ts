@@ -7,7 +7,6 @@
 import { assert } from "../../lib/assert.ts";
 import {
   type AutomaticAction,
-  type Member,
   type MemberOptions,
   type MemberPorts,
   memberPaths,
@@ -28,10 +27,8 @@ import {
   readSurvivor,
   recordLocations,
   removeRequest,
-  resumePendingFences,
   type Survivor,
   stateOf,
-  watchForAbandonment,
   writeRequest,
 } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
@@ -104,7 +101,7 @@ export class QuorumRecovery {
    * Removes the recovery request after the member has started, and records the WAL directory and backup URL, which a later
    * recovery needs.
    */
-  async finish(member: Member): Promise<void> {
+  async finish(): Promise<void> {
     const { ports, options, record } = this.#parts;
     const { disk } = ports;
     const { dataDir, walDir } = options;
@@ -113,8 +110,6 @@ export class QuorumRecovery {
       if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
       else await this.cancel("it was requested during this start: stop the member first");
     }
-    await resumePendingFences(ports, member);
-    void watchForAbandonment(ports, member).catch((error: Error) => member.fail(error));
 
     const path = flagMarkPath(options);
     if (options.forceNewCluster === true) await replaceTextFile(disk, { path, text: dataDir });
@@ -243,9 +238,8 @@ export class QuorumRecovery {
     const { backupUrl } = await readLocations(disk, dataDir);
     if (recovery.request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
 
-    const { loss } = clearance;
-    const keepsWholeLog = recovery.request !== undefined || loss === "none";
-    this.#terms = { id: recovery.generationId, loss, keepsWholeLog };
+    const keepsWholeLog = recovery.request !== undefined || clearance.loss === "none";
+    this.#terms = { id: recovery.generationId, ...clearance, keepsWholeLog };
     return undefined;
   }
 

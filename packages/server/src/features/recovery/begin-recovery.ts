@@ -3,14 +3,14 @@
  * witness.
  *
  * Invariants: a generation is recorded as lossless only if no witness can let another member commit afterwards. Except in a drill,
- * the log is changed only after the witness was fenced, or the pending fence was stored.
+ * the generation records the old witness, and whether its fence is still pending.
  */
 import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
-import { memberPaths } from "../../member/index.ts";
-import { DiskError, type ObjectStore } from "../../ports/index.ts";
-import type { Generation } from "../../state/membership/index.ts";
-import { findAbandonment, forgetFencedWitness, storeFencedWitness } from "./abandonment.ts";
+import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
+import type { ObjectStore } from "../../ports/index.ts";
+import type { OldWitness, PendingFence } from "../../state/membership/index.ts";
+import { nonceLimit, overruleFence, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -23,9 +23,9 @@ import {
   withWitness,
 } from "./consult-witness.ts";
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
-import { storePendingFence } from "./pending-fence.ts";
 import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
+import { findSupersession } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** The I/O interfaces of a starting member that a recovery uses. */
@@ -44,21 +44,29 @@ export interface ForcedRecovery {
   readonly hasMoved: boolean;
 }
 
-/** The possible data loss that the new generation records, or the reason why the recovery is refused. */
-export type Clearance = { readonly loss: Generation["loss"] } | { readonly refusal: string };
+/** The facts that the new generation records, or the reason why the recovery is refused. */
+export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness"> | { readonly refusal: string };
+
+/** A recovery that has consulted its witness. */
+interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingFence, "mayBeDrill"> {
+  readonly target: WitnessTarget;
+  readonly witness: WitnessFinding;
+}
 
 /** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
-  const { clock, log } = ports;
-  const { survivor, generationId, request, hasMoved } = recovery;
+  const { clock, disk, log } = ports;
+  const { survivor, request, hasMoved } = recovery;
+  const folder = { disk, memberDir: memberPaths(survivor).member };
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
   const target = request?.isDrill === true ? undefined : targetOf(survivor);
   if (target !== undefined) log.info("consulting the witness before the quorum recovery");
-  const [backup, witness] = await Promise.all([
+  const [backup, witness, superseded] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),
     target && consultWitness(ports, survivor, { hasMoved, stoppedTokens: request?.stoppedTokens }),
+    request?.isDrill === true ? undefined : findSupersession(ports, survivor),
   ]);
 
   // Fail instead of canceling, because an ordinary start would run the copy of a drill as a member of the original cluster.
@@ -68,12 +76,12 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const activity = witness instanceof Error ? undefined : witness;
   const isDrill = request?.isDrill === true || (mayBeDrill && activity !== undefined && looksLikeDrill(activity));
 
-  const plan = planRecovery(survivor, { witness, backup, isDrill, acceptsLoss });
+  const plan = planRecovery(survivor, { witness, backup, superseded, isDrill, acceptsLoss });
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   if (isDrill) {
-    await detachFromWitness(ports.disk, memberPaths(survivor).member);
-    return { loss: "unknown" };
+    await detachFromWitness(disk, folder.memberDir);
+    return { loss: "unknown", oldWitness: { type: "clear" } };
   }
 
   if (request !== undefined && !acceptsLoss && hasWorsened(request, { plan, backup }))
@@ -81,31 +89,16 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
 
-  const abandonment = await findAbandonment(ports, { ...survivor, options: survivor });
-  if (abandonment !== undefined && !acceptsLoss) return { refusal: abandonment.reason };
+  const old = target && witness && (await fence(ports, { target, witness, request, mayBeDrill }));
+  if (old !== undefined && "refusal" in old) return old;
+  if (superseded !== undefined) await overruleFence(folder, superseded.stop.fence);
 
-  const fenced = target && witness && (await fence(ports, { target, witness }));
-  if (fenced === false) return { refusal: "another member is using the witness" };
-  if (target !== undefined && fenced instanceof Error) {
-    const isNeededNow = activity !== undefined && (request?.loss === "none" || activity.mayBeServing);
-    if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
-    await storePendingFence(ports.disk, { target, generationId, mayBeDrill, acceptsLoss });
-  }
+  const oldWitness = old && ({ type: "add", witness: old } as const);
+  if (acceptsLoss) return { loss: "accepted", oldWitness };
+  if (plan.loss !== "none" || old?.pending !== undefined) return { loss: "unknown", oldWitness };
 
-  if (abandonment !== undefined) await forgetFencedWitness(ports.disk, memberPaths(survivor).member);
-
-  // The witness may be fenced by now, so a full disk must not prevent the recovery.
-  if (target !== undefined)
-    await storeFencedWitness(ports.disk, { target, generationId }).catch((error: Error) => {
-      if (!(error instanceof DiskError)) throw error;
-      log.warn("failed to record the fenced witness", { error: error.message });
-    });
-
-  if (acceptsLoss) return { loss: "accepted" };
-  if (plan.loss !== "none" || fenced instanceof Error) return { loss: "unknown" };
-
-  assert(survivor.witness === undefined || fenced === true, "a recovery without loss has fenced its witness");
-  return { loss: "none" };
+  assert(survivor.witness === undefined || old !== undefined, "a recovery without loss has fenced its witness");
+  return { loss: "none", oldWitness };
 }
 
 /** Returns whether a recovery can lose more than the operator was told when it was requested. */
@@ -118,15 +111,31 @@ function hasWorsened(
   return backup.index > Math.max(backupIndex, plan.index);
 }
 
-/** Fences the record that was consulted. Returns false if it has changed since, and the error if the store has failed. */
+/**
+ * Fences the record that was consulted, and returns the old witness for the new generation. Its fence is pending if the store has
+ * failed. Refuses the recovery if the record has changed, or if the fence cannot wait.
+ */
 async function fence(
   ports: RecoveryPorts,
-  { target, witness }: { readonly target: WitnessTarget; readonly witness: WitnessFinding },
-): Promise<boolean | Error> {
-  if (witness instanceof Error) return witness;
-  const fenced = await withWitness(ports, target, (access) => access.fence(witness));
+  { target, witness, request, mayBeDrill }: Fencing,
+): Promise<OldWitness | { readonly refusal: string }> {
+  const { clock, disk, random } = ports;
+  const { witnessId: id, url, memberId: survivorId, memberDir } = target;
+  const old = { id, url, survivorId, nonce: random.below(nonceLimit) };
+
+  const voidFences = await readVoidFences({ disk, memberDir });
+  const pending: PendingFence = { mayBeDrill, acceptsLoss: request?.acceptsLoss === true, voidFences };
+  if (witness instanceof Error) return { ...old, pending };
+
+  const fenced = await withWitness(ports, target, (access) => access.fence(witness, old.nonce));
+  if (fenced === false) return { refusal: "another member is using the witness" };
+  if (fenced instanceof Error) {
+    const isNeededNow = request?.loss === "none" || witness.mayBeServing;
+    return isNeededNow ? { refusal: `cannot fence the witness: ${fenced.message}` } : { ...old, pending };
+  }
 
   // Wait until the running members have found the fence. Even a minority may be serving, with members that cannot reach the witness.
-  if (fenced === true && witness.running.length > 0) await waitMs(ports.clock, signOfLifeMs);
-  return fenced;
+  // The cluster of another recovery writes no tokens there, so assume that it is running.
+  if (witness.running.length > 0 || witness.rivalId !== undefined) await waitMs(clock, signOfLifeMs);
+  return old;
 }

@@ -10,26 +10,30 @@ import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { type WitnessEvidence, WitnessFence, type WitnessOptions } from "../witness/index.ts";
+import { type WitnessEvidence, WitnessFence, type WitnessOptions, type WitnessPlace } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** Maximum time that a running member takes to renew its token and read the witness record. It does both every 10 s. */
 export const signOfLifeMs = 15_000;
 const pollMs = 1_000;
 
-/** The I/O interfaces that a recovery uses. */
-export interface RecoveryPorts extends Pick<MemberPorts, "disk" | "clock" | "random" | "log" | "openBackend"> {
+/** The I/O interfaces for using a witness from outside the `Witness` feature. */
+export interface WitnessPorts extends Pick<MemberPorts, "disk" | "clock" | "random" | "log"> {
   readonly witness?: WitnessOptions | undefined;
 }
 
-/** A survivor's witness, with the state of the survivor that is needed to consult and fence it. */
-export interface WitnessTarget {
-  readonly witnessId: bigint;
+/** The I/O interfaces that a recovery uses. */
+export interface RecoveryPorts extends WitnessPorts, Pick<MemberPorts, "openBackend"> {}
+
+/** A witness whose store is not open, and the member that uses it. */
+export interface WitnessAddress extends Pick<WitnessPlace, "witnessId" | "clusterId" | "memberId"> {
   readonly url: string;
+}
+
+/** A survivor's witness, with the state of the survivor that is needed to consult and fence it. */
+export interface WitnessTarget extends WitnessAddress {
   /** The witness epoch at the end of the survivor's log. */
   readonly epoch: number;
-  readonly clusterId: bigint;
-  readonly memberId: bigint;
   /** The folder `member` of the data directory. */
   readonly memberDir: string;
 }
@@ -147,17 +151,26 @@ async function watch(clock: Clock, { witness, survivor, first, stoppedTokens }: 
 }
 
 /** Runs `use` on a survivor's witness. Returns the error if the store fails. */
-export async function withWitness<Result>(
-  { witness: access, disk, random }: RecoveryPorts,
-  { url, witnessId, clusterId, memberId, memberDir, epoch }: WitnessTarget,
+export function withWitness<Result>(
+  ports: WitnessPorts,
+  target: WitnessTarget,
   use: (witness: WitnessFence) => Promise<Result>,
+): Promise<Result | Error> {
+  const { memberDir, epoch } = target;
+  return withPlace(ports, target, (place) => use(new WitnessFence(place, { disk: ports.disk, memberDir, epoch })));
+}
+
+/** Opens the store of a witness, runs `use`, and closes the store. Returns the error if either fails. */
+export async function withPlace<Result>(
+  { witness: access, random }: WitnessPorts,
+  { url, witnessId, clusterId, memberId }: WitnessAddress,
+  use: (place: WitnessPlace) => Promise<Result>,
 ): Promise<Result | Error> {
   if (access === undefined) return new Error("this process has no access to stores");
 
   try {
     const store = await access.open(url);
-    const place = { store, random, witnessId, clusterId, memberId };
-    return await use(new WitnessFence(place, { disk, memberDir, epoch })).finally(() => store.close());
+    return await use({ store, random, witnessId, clusterId, memberId }).finally(() => store.close());
   } catch (error) {
     if (error instanceof AssertionError) throw error;
     return error as Error;

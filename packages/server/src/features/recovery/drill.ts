@@ -3,9 +3,7 @@
  * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
 import type { Disk } from "../../ports/index.ts";
-import { forgetFencedWitness } from "./abandonment.ts";
 import type { WitnessActivity } from "./consult-witness.ts";
-import { pendingFolderIn } from "./pending-fence.ts";
 
 /**
  * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is not if the
@@ -15,10 +13,8 @@ export function looksLikeDrill({ mayBeServing, isCopy, holderId }: WitnessActivi
   return mayBeServing && (isCopy || holderId === undefined);
 }
 
-/** Durably removes the files that tie a copy to its original's witnesses, including its pending fences and its token. */
+/** Durably removes the token that ties a copy to its original's witness. */
 export async function detachFromWitness(disk: Disk, memberDir: string): Promise<void> {
-  await forgetFencedWitness(disk, memberDir);
-  await disk.remove(pendingFolderIn(memberDir));
   await disk.remove(`${memberDir}/witness-token`);
   await disk.syncDirectory(memberDir);
 }

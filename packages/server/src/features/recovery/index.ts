@@ -1,6 +1,5 @@
-export { findAbandonment, watchForAbandonment } from "./abandonment.ts";
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
-export { pendingFenceProblems, resumePendingFences } from "./pending-fence.ts";
+export { OldWitnesses } from "./old-witnesses.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export {
   markDrill,
@@ -14,4 +13,5 @@ export {
 } from "./recovery-files.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { type RecoveryOptions, type RecoveryResult, type RequestPorts, requestRecovery } from "./request-recovery.ts";
+export { findSupersession } from "./supersession.ts";
 export { readSurvivor, type Survivor } from "./survivor.ts";

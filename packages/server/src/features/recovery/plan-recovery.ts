@@ -6,6 +6,7 @@
 import { formatId } from "../../state/membership/index.ts";
 import type { BackupFinding } from "./consult-backup.ts";
 import { UnfinishedWatchError, type WitnessActivity, type WitnessFinding } from "./consult-witness.ts";
+import type { Superseded } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
@@ -36,6 +37,8 @@ export interface RecoveryPlan {
 export interface Findings {
   readonly witness: WitnessFinding | undefined;
   readonly backup: BackupFinding | undefined;
+  /** The evidence that another history was chosen over that of an earlier recovery, from which the survivor descends. */
+  readonly superseded: Superseded | undefined;
   readonly acceptsLoss: boolean;
   /** Whether the recovery is a drill, which leaves the witness to the original cluster. */
   readonly isDrill: boolean;
@@ -67,16 +70,18 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
   if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);
+  if (findings.superseded !== undefined && !findings.isDrill)
+    lines.push(`Old witness: ${findings.superseded.cause}. The recovery STOPS that cluster, and gives up its writes.`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
   return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
 }
 
-function lossOf(survivor: Survivor, { witness, backup, isDrill }: Findings): RecoveryPlan["loss"] {
+function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Findings): RecoveryPlan["loss"] {
   if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
-  if (isDrill) return "possible";
+  if (isDrill || superseded !== undefined) return "possible";
   if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
   // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a witness epoch
@@ -85,15 +90,17 @@ function lossOf(survivor: Survivor, { witness, backup, isDrill }: Findings): Rec
   return areVotersInForce ? "none" : "possible";
 }
 
-function refusalOf(survivor: Survivor, { witness, acceptsLoss, isDrill }: Findings): string | undefined {
+function refusalOf(survivor: Survivor, { witness, superseded, acceptsLoss, isDrill }: Findings): string | undefined {
   if (survivor.membership.isRemoved(survivor.memberId))
     return "this member was removed from its cluster: recover from another one";
-  if (acceptsLoss || isDrill || witness === undefined) return undefined;
-  if (witness instanceof UnfinishedWatchError)
-    return "the witness failed before it showed whether other members are running: try again";
-  if (witness instanceof Error) return undefined;
+  if (acceptsLoss || isDrill) return undefined;
 
   const override = "etcdutl recover-quorum --accept-data-loss";
+  if (superseded !== undefined) return `${superseded.cause}: join it, or if it is lost too, use ${override}`;
+  if (witness instanceof UnfinishedWatchError)
+    return "the witness failed before it showed whether other members are running: try again";
+  if (witness === undefined || witness instanceof Error) return undefined;
+
   if (witness.rivalId !== undefined)
     return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`;
   if (!witness.mayBeServing) return undefined;
@@ -107,10 +114,10 @@ function refusalOf(survivor: Survivor, { witness, acceptsLoss, isDrill }: Findin
 function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): string {
   if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
-    return `cannot be read (${witness.message}). Make sure that no other member is running. The survivor keeps trying to fence it.`;
+    return `cannot be read (${witness.message}). Make sure that no other member is running. The recovered cluster keeps trying to fence it.`;
   if (witness.rivalId !== undefined)
     return (
-      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose writes since then would be lost. ` +
+      `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, and lose its writes since then. ` +
       "If a majority waits as fenced, etcdutl rejoin --keep-data on each member keeps its history without a recovery."
     );
 

@@ -112,7 +112,7 @@ export function readDrillMark(disk: Disk, dataDir: string): Promise<string | und
 }
 
 /** Returns the fields of the JSON object in a file's text, or undefined if it is malformed. */
-export function objectIn(text: string): Record<string, unknown> | undefined {
+function objectIn(text: string): Record<string, unknown> | undefined {
   try {
     return text.startsWith("{") ? (JSON.parse(text) as Record<string, unknown>) : undefined;
   } catch {

@@ -14,6 +14,7 @@ import {
   spendToken,
   writeRequest,
 } from "./recovery-files.ts";
+import { findSupersession } from "./supersession.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
 
 /** The I/O interfaces that `etcdutl recover-quorum` uses. */
@@ -88,12 +89,13 @@ interface Intent {
 
 async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, backupUrl }: Intent): Promise<Prepared> {
   const store = backupUrl === undefined ? undefined : await ports.openArchive?.(backupUrl);
-  const [backup, witness] = await Promise.all([
+  const [backup, witness, superseded] = await Promise.all([
     consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
     isDrill ? undefined : consultWitness(ports, survivor),
+    isDrill ? undefined : findSupersession(ports, survivor),
   ]);
 
-  const plan = planRecovery(survivor, { witness, backup, acceptsLoss, isDrill });
+  const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
   if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
 
   const request = {

@@ -22,7 +22,7 @@ export type Directories = Pick<MemberOptions, "dataDir" | "walDir">;
 
 /** The stored state of the surviving member, from which a quorum recovery would continue. */
 export interface Survivor extends Identity, Directories {
-  readonly history: OwnHistory;
+  readonly history: OwnHistory & { readonly membership: Pick<Membership, "oldWitnesses"> };
   /** The index and term of the last entry that a recovery keeps. */
   readonly index: number;
   readonly term: number;
@@ -77,7 +77,8 @@ function followLog(backend: Backend, { raftLog, memberId }: { raftLog: MemorySto
   const readOnly = { get: backend.get.bind(backend), slice: backend.slice.bind(backend), put() {}, delete() {} };
   const membership = new Membership({ backend: readOnly, maxLearners: Number.POSITIVE_INFINITY });
   const appliedIndex = readAppliedIndex(backend);
-  const history = { raftLog, appliedIndex, membership: { generations: membership.generations } };
+  const { generations, oldWitnesses } = membership;
+  const history = { raftLog, appliedIndex, membership: { generations, oldWitnesses } };
   const commit = Math.max(raftLog.initialState().hardState.commit, appliedIndex);
 
   let index = Math.max(raftLog.lastIndex(), appliedIndex);

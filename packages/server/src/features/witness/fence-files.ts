@@ -3,12 +3,15 @@
  *
  *   member/witness-fence              the last one that it has tried to write, and its own one that this was to replace
  *   member/witness-fence-seen         the ID of a witness, and the last fence that the member has read there
- *   member/witness-fence-overruled    the last one that an operator has overruled on it
+ *   member/witness-fence-overruled    the last ones that an operator has overruled on it, oldest first
  */
 import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
+
+/** Maximum number of overruled fences that are remembered. A member can be stopped by one fence for each of its old witnesses. */
+const overruledMax = 16;
 
 /** The folder `member` of a data directory. */
 export interface MemberFolder {
@@ -32,14 +35,28 @@ export function writeOwnFences({ disk, memberDir }: MemberFolder, texts: readonl
 }
 
 /** Records durably that an operator has chosen this member's history in spite of the fence `text`. */
-export function overruleFence({ disk, memberDir }: MemberFolder, text: string): Promise<void> {
-  return replaceTextFile(disk, { path: `${memberDir}/witness-fence-overruled`, text: `${text}\n` });
+export async function overruleFence(folder: MemberFolder, text: string): Promise<void> {
+  const texts = [...(await readOverruledFences(folder)), text].slice(-overruledMax);
+  await replaceTextFile(folder.disk, {
+    path: `${folder.memberDir}/witness-fence-overruled`,
+    text: `${texts.join("\n")}\n`,
+  });
 }
 
-/** Returns the text of the fence that an operator has overruled, and the member whose recovery wrote it. Undefined if there is none. */
-export async function readOverruledFence({ disk, memberDir }: MemberFolder) {
-  const [text] = await readLines(disk, `${memberDir}/witness-fence-overruled`);
-  return text === undefined ? undefined : { text, survivorId: decodeWitnessRecord(payloadOf(text))?.writer };
+/** Returns the texts of the fences that an operator has overruled, oldest first. */
+export function readOverruledFences({ disk, memberDir }: MemberFolder): Promise<string[]> {
+  return readLines(disk, `${memberDir}/witness-fence-overruled`);
+}
+
+/** Returns the ID of the member whose recovery wrote the last fence that an operator has overruled, if there is one. */
+export async function readOverruledSurvivor(folder: MemberFolder): Promise<bigint | undefined> {
+  const text = (await readOverruledFences(folder)).at(-1);
+  return text === undefined ? undefined : decodeWitnessRecord(payloadOf(text))?.writer;
+}
+
+/** Returns the texts of the fences that do not stop a data directory: its own, and those that an operator has overruled. */
+export async function readVoidFences(folder: MemberFolder): Promise<string[]> {
+  return [...(await readOverruledFences(folder)), ...(await readOwnFences(folder))];
 }
 
 /** The fence of one witness, as far as a member knows it. The member keeps that knowledge when it restarts. */
@@ -48,7 +65,7 @@ export class FenceMemory {
   readonly #path: string;
   readonly #witnessId: string;
   #payload: Uint8Array | undefined;
-  #voidTexts: readonly (string | undefined)[] = [];
+  #voidTexts: readonly string[] = [];
 
   private constructor(folder: MemberFolder, witnessId: bigint) {
     this.#folder = folder;
@@ -59,7 +76,7 @@ export class FenceMemory {
   /** Reads what a data directory remembers about a witness. */
   static async load(folder: MemberFolder, witnessId: bigint): Promise<FenceMemory> {
     const memory = new FenceMemory(folder, witnessId);
-    memory.#voidTexts = [(await readOverruledFence(folder))?.text, ...(await readOwnFences(folder))];
+    memory.#voidTexts = await readVoidFences(folder);
 
     const [id, text = ""] = await readLines(folder.disk, memory.#path);
     if (id === memory.#witnessId && isFence(payloadOf(text))) memory.#payload = payloadOf(text);

@@ -12,7 +12,7 @@ import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { connectedVoters } from "./witness-peers.ts";
-import { WitnessError } from "./witness-place.ts";
+import { successorOf, WitnessError } from "./witness-place.ts";
 
 /** How long after its last quorum a member still counts as part of it. The members read the fence up to one check (10 s) apart. */
 const quorumMemoryMs = 15_000;
@@ -46,8 +46,6 @@ export class FenceGuard {
   #stopsAtMs = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
   #replacesAtMs = Number.NEGATIVE_INFINITY;
-  /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
-  #nextId: bigint | undefined;
 
   constructor(member: Member, parts: FenceGuardParts) {
     this.#member = member;
@@ -116,15 +114,14 @@ export class FenceGuard {
   }
 
   /**
-   * Tells the survivor to stop, and sets a new witness in the same store. The fenced one grants no vote, and would stop every member
+   * Tells the recovered cluster to stop, and sets a new witness in the same store. The fenced one grants no vote, and would stop every member
    * that joins.
    */
   async #replace(monitor: WitnessMonitor, fence: Uint8Array): Promise<void> {
     const { setting } = monitor;
     const member = this.#member;
     this.#replacesAtMs = Number.POSITIVE_INFINITY;
-    if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
-    const next = { id: this.#nextId, url: setting.url };
+    const next = { id: successorOf(setting.id), url: setting.url };
 
     let error: Error | undefined;
     try {

@@ -1,6 +1,8 @@
-export { fenceText, overruleFence, readOverruledFence } from "./fence-files.ts";
+export { closeBreach, type FenceBreach, findBreach } from "./fence-chain.ts";
+export { fenceText, overruleFence, readOverruledFences, readOverruledSurvivor, readVoidFences } from "./fence-files.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { witnessExtension } from "./witness-extension.ts";
-export { type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
+export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
+export { folderOf, type WitnessPlace } from "./witness-place.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";

@@ -15,11 +15,14 @@ import {
 import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { type FenceOwner, formatId } from "../../state/membership/index.ts";
 import { CloneGuard } from "./clone-guard.ts";
 import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./fence-files.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
+
+/** The `sequence` of a fence is its owner's nonce, plus this for each earlier fence of the witness. So no two fences are equal. */
+export const nonceLimit = 2 ** 32;
 
 /** The findings of `WitnessFence.consult` about the surviving member, on which the recovery runs. */
 export interface WitnessEvidence {
@@ -58,8 +61,7 @@ export class WitnessFence {
   /** Reads the record and the tokens. Writes nothing. */
   async consult(): Promise<WitnessEvidence> {
     const payload = await this.#record.read();
-    const record = decodeWitnessRecord(payload);
-    if (record === undefined) throw new WitnessError("damaged", "its record is corrupt, or a later release wrote it");
+    const record = decodeRecord(payload);
 
     const isCopy = await isOutdatedCopy(this.#guard);
     const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
@@ -72,18 +74,16 @@ export class WitnessFence {
   }
 
   /** Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written none. */
-  async tokenOf(memberId: bigint): Promise<string> {
-    const stored = await this.#place.store.read(objectName({ ...this.#place, memberId }, "token"));
-    return new TextDecoder().decode(stored?.bytes);
+  tokenOf(memberId: bigint): Promise<string> {
+    return readToken({ ...this.#place, memberId });
   }
 
   /**
    * Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`.
    * An earlier fence is replaced, because members may have overruled it.
    */
-  async fence({ payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence): Promise<boolean> {
-    const { memberId, random } = this.#place;
-    const fenced = fenceWitness(record, { from: memberId, mayLack, nonce: random.below(2 ** 32) });
+  async fence({ payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence, nonce: number): Promise<boolean> {
+    const fenced = nextFence(record, { survivorId: this.#place.memberId, nonce, mayLack });
     const own = isFenced(record) && rivalId === undefined ? [payload, fenced] : [fenced];
 
     // A full disk must not leave the witness unfenced. Without the file, only a repetition of this recovery needs --accept-data-loss.
@@ -91,18 +91,38 @@ export class WitnessFence {
       if (!(error instanceof DiskError)) throw error;
     });
 
-    const stored = await this.#record.update((current) => (equalBytes(current, payload) ? fenced : undefined));
-    return equalBytes(stored, fenced);
-  }
-
-  /** Returns whether the old members have overruled a fence that this data directory wrote. */
-  async isOwnFenceOverruled(): Promise<boolean> {
-    const stored = await this.#place.store.read(objectName(this.#place, "overruled"));
-    return stored !== undefined && (await readOwnFences(this.#folder)).includes(fenceText(stored.bytes));
+    return await this.#record.replace(payload, fenced);
   }
 }
 
-/** Tells the survivor that wrote `fence` that the old members go on in spite of it. Rejects if the store fails. */
+/** Decodes the payload of a witness record. Throws a `WitnessError` if that fails. */
+export function decodeRecord(payload: Uint8Array): State {
+  const record = decodeWitnessRecord(payload);
+  if (record === undefined) throw new WitnessError("damaged", "its record is corrupt, or a later release wrote it");
+  return record;
+}
+
+/** Returns the payload with which an owner fences `record`. For `mayLack`, see `fenceWitness`. */
+export function nextFence(
+  record: State,
+  { survivorId, nonce, mayLack }: FenceOwner & { readonly mayLack: boolean },
+): Uint8Array {
+  const earlierCount = isFenced(record) ? Math.floor(record.sequence / nonceLimit) + 1 : 0;
+  return fenceWitness(record, { from: survivorId, mayLack, nonce: earlierCount * nonceLimit + nonce });
+}
+
+/** Returns whether a fence is one that `nextFence` has made for this owner. */
+export function isOwnedBy({ writer, sequence }: State, { survivorId, nonce }: FenceOwner): boolean {
+  return writer === survivorId && sequence % nonceLimit === nonce;
+}
+
+/** Returns the stored token of the member of `place`, or "" if it has written none. */
+export async function readToken(place: WitnessPlace): Promise<string> {
+  const stored = await place.store.read(objectName(place, "token"));
+  return new TextDecoder().decode(stored?.bytes);
+}
+
+/** Tells the recovered cluster that owns `fence` that the old members go on in spite of it. Rejects if the store fails. */
 export async function announceOverruling(place: WitnessPlace, fence: Uint8Array): Promise<void> {
   const { store } = place;
   const name = objectName(place, "overruled");

@@ -9,7 +9,7 @@
  */
 
 import type { Random, WitnessStore } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { computeClusterId, formatId } from "../../state/membership/index.ts";
 
 /** A witness, and the member that uses it. */
 export interface WitnessPlace {
@@ -23,6 +23,14 @@ export interface WitnessPlace {
 /** Returns the folder that holds the objects of a witness. */
 export function folderOf(witnessId: bigint): string {
   return `etcd-witness-${formatId(witnessId)}`;
+}
+
+/**
+ * Returns the ID of the witness that replaces an overruled one. It is a hash of that one's ID, so that every leader chooses the same,
+ * and the recovered cluster can find it.
+ */
+export function successorOf(witnessId: bigint): bigint {
+  return computeClusterId([witnessId]) | 1n;
 }
 
 /** Returns the name of an object of the witness. */

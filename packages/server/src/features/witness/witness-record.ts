@@ -79,6 +79,11 @@ export class WitnessRecord {
     }
   }
 
+  /** Stores the payload `next` if the record still has `expected`. Returns whether it now has `next`. */
+  async replace(expected: Uint8Array, next: Uint8Array): Promise<boolean> {
+    return equalBytes(await this.update((current) => (equalBytes(current, expected) ? next : undefined)), next);
+  }
+
   async #read(): Promise<StoredRecord> {
     const { store, clusterId, witnessId } = this.#place;
     const stored = await store.read(this.#name);

@@ -2,7 +2,7 @@
 import { EtcdError, etcdError, witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
 import { within } from "../../lib/wait.ts";
-import type { Member, Service, WitnessLink } from "../../member/index.ts";
+import { catchUp, type Member, type Service, type WitnessLink } from "../../member/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { FenceGuard } from "./fence-guard.ts";
@@ -176,7 +176,8 @@ export class Witness implements Service {
     const reports = await Promise.all(
       voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) })),
     );
-    if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "" };
+    const oldWitnesses = member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
+    if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "", oldWitnesses };
     const { state, problems } = assessWitness(formatId(setting.id), reports);
     const isIncapable = member.membership.members.some(({ id }) => {
       const release = member.network.releaseOf(id);
@@ -184,7 +185,7 @@ export class Witness implements Service {
     });
     const refusal = isIncapable ? member.refusalOfExtension(kind) : undefined;
     if (refusal !== undefined) problems.push(refusal.message);
-    return { state, problems, url: setting.url, folder: folderOf(setting.id) };
+    return { state, problems, url: setting.url, folder: folderOf(setting.id), oldWitnesses };
   }
 
   /** Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Rejects with an `EtcdError`. */
@@ -203,6 +204,19 @@ export class Witness implements Service {
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
   async remove(): Promise<void> {
     const failure = await this.#linkForChange().remove();
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Stops fencing and watching the old witness that has this folder. Rejects with an `EtcdError`. */
+  async forget(folder: string): Promise<void> {
+    const link = this.#linkForChange();
+    const behind = await catchUp(this.#member);
+    if (behind !== undefined) throw behind;
+
+    const witness = this.#member.membership.oldWitnesses.find(({ id }) => folderOf(id) === folder.replace(/\/$/, ""));
+    if (witness === undefined) throw refused('no old witness has that folder; "etcdctl witness status" lists them');
+
+    const failure = await link.changeOld({ type: "forget", id: witness.id });
     if (failure !== undefined) throw failure;
   }
 

@@ -7,7 +7,8 @@ import type { Clock, Logger, Timer } from "../../ports/index.ts";
 import {
   formatId,
   type Membership,
-  type WitnessChange,
+  type OldWitnessChange,
+  oldWitnessConfChange,
   type WitnessSetting,
   witnessConfChange,
 } from "../../state/membership/index.ts";
@@ -102,12 +103,17 @@ export class WitnessLink {
    * change times out unless a majority of the voters is available.
    */
   set({ id, url }: WitnessSetting, { onlyFirst = false } = {}): Promise<Error | undefined> {
-    return this.#propose({ type: "set", id, url, onlyFirst });
+    return this.#propose(witnessConfChange({ type: "set", id, url, onlyFirst }));
   }
 
   /** Removes the witness, if there is one. It needs a majority of the voters, and otherwise times out. */
   remove(): Promise<Error | undefined> {
-    return this.#propose({ type: "remove" });
+    return this.#propose(witnessConfChange({ type: "remove" }));
+  }
+
+  /** Changes the witnesses that quorum recoveries have dropped. It needs a majority of the voters, and otherwise times out. */
+  changeOld(change: OldWitnessChange): Promise<Error | undefined> {
+    return this.#propose(oldWitnessConfChange(change));
   }
 
   /** Logs changes of this member's witness role. On the leader, starts a new witness epoch when the number of voters has become even. */
@@ -117,7 +123,7 @@ export class WitnessLink {
     this.#logRole();
     if (this.epoch !== 0 || this.#isResuming || !isLeader() || membership.voters.length % 2 !== 0) return;
     this.#isResuming = true;
-    void this.#propose({ type: "resume" }).then(() => {
+    void this.#propose(witnessConfChange({ type: "resume" })).then(() => {
       this.#isResuming = false;
     });
   }
@@ -128,8 +134,8 @@ export class WitnessLink {
     this.#timeouts.clear();
   }
 
-  async #propose(change: WitnessChange): Promise<Error | undefined> {
-    const outcome = await this.#parts.configure(witnessConfChange(change));
+  async #propose(change: Omit<ConfChange, "id">): Promise<Error | undefined> {
+    const outcome = await this.#parts.configure(change);
     return outcome instanceof Error ? outcome : undefined;
   }
 

@@ -70,7 +70,8 @@ export async function forceNewCluster(start: ForcedStart): Promise<void> {
   }
 
   const changes = [...witnessRemoval(known), ...changesTo(start, known)];
-  if (changes.length > 0 && !known.hasBegun) changes.unshift(newGeneration(start, known));
+  const hasEffect = changes.length > 0 || start.terms.oldWitness !== undefined;
+  if (hasEffect && !known.hasBegun) changes.unshift(newGeneration(start, known));
 
   const { term, vote } = raftLog.initialState().hardState;
   const entries = changes.map((change, i): Entry => {
@@ -139,14 +140,14 @@ function committedGroup(start: ForcedStart): CommittedGroup {
 
 function newGeneration(start: ForcedStart, { commit: index }: CommittedGroup): ConfChange {
   const { raftLog, identity } = start.storage;
-  const { id, loss } = start.terms;
+  const { id, loss, oldWitness } = start.terms;
   const term = raftLog.term(index);
   assert(typeof term === "number", "the branch point is in the log");
   assert(loss !== "none" || index === raftLog.lastIndex(), "a recovery without loss keeps the whole log");
 
   const commit = Math.min(knownCommit(start), index);
   const origin = { survivorId: identity.memberId, survivorAddress: addressHash(start.peerUrls) };
-  return generationConfChange({ id, index, term, commit, loss, ...origin });
+  return generationConfChange({ id, index, term, commit, loss, ...origin }, oldWitness);
 }
 
 function follow(standings: Map<bigint, Standing>, { changes }: ConfChangeV2): void {

@@ -17,16 +17,18 @@ import { assert } from "../../lib/assert.ts";
 import {
   decodeConfigChangeContext,
   decodeGenerationChange,
+  decodeOldWitnessChange,
   decodeRemovalCause,
   decodeWitnessChange,
   type Generation,
   type MembershipChange,
+  type OldWitnessChange,
   type WitnessChange,
 } from "../membership/index.ts";
 
 /**
  * A decoded configuration change, in the forms that the Raft core and the membership need. `change` is undefined for a
- * ConfChangeV2, which only ends a joint configuration, and for a change of the witness or the generation.
+ * ConfChangeV2, which only ends a joint configuration, and for a change of a witness or the generation.
  */
 export interface CommittedChange {
   readonly raft: ConfChangeV2;
@@ -36,7 +38,9 @@ export interface CommittedChange {
   /** A change of the witness, and the index of its entry. */
   readonly witness?: { readonly change: WitnessChange; readonly index: number };
   /** The new cluster generation, if the entry begins one. */
-  readonly generation?: Generation;
+  readonly generation?: Generation | undefined;
+  /** A change of the witnesses that quorum recoveries have dropped. */
+  readonly oldWitness?: OldWitnessChange | undefined;
   /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;
 }
@@ -53,10 +57,14 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
   assert(change !== undefined, () => `entry ${entry.index} is no membership change`);
 
   const common = { raft: asConfChangeV2(change), id: change.id };
-  const generation = decodeGenerationChange(change);
-  if (generation !== undefined) return { ...common, change: undefined, generation, legacy: false };
+  if (!isWitnessChange(change)) return { ...common, ...meaningOf(change) };
 
-  const witness = isWitnessChange(change) ? decodeWitnessChange(change.context) : undefined;
+  const generation = decodeGenerationChange(change);
+  const oldWitness = decodeOldWitnessChange(change.context);
+  if (generation !== undefined || oldWitness !== undefined)
+    return { ...common, change: undefined, generation, oldWitness, legacy: false };
+
+  const witness = decodeWitnessChange(change.context);
   if (witness === undefined) return { ...common, ...meaningOf(change) };
   return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };
 }

@@ -259,8 +259,9 @@ export class StateMachine {
    * Validates and applies a membership change. The outcome is the new member list, or the error for the proposer. It is empty if
    * `change` is undefined.
    */
-  applyChange({ change, witness, generation, legacy }: CommittedChange): Outcome {
+  applyChange({ change, witness, generation, oldWitness, legacy }: CommittedChange): Outcome {
     if (generation !== undefined) this.#state.membership.applyGeneration(generation);
+    if (oldWitness !== undefined) this.#state.membership.applyOldWitness(oldWitness);
     if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
     if (change === undefined) return { error: undefined, response: undefined };
 

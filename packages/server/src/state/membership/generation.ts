@@ -8,6 +8,8 @@
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { computeMemberId, formatId, parseId } from "./ids.ts";
+import { decodeJson, encodeJson } from "./json-fields.ts";
+import { type OldWitnessChange, oldWitnessContext } from "./old-witness.ts";
 
 /**
  * Whether a forced recovery may have lost committed writes. `none`: it cannot have, because the surviving member was part of every
@@ -36,7 +38,6 @@ export interface Generation {
 
 const pattern =
   /^([0-9a-f]{1,16})\.(\d{1,15})\.(\d{1,15})\.(\d{1,15})\.(none|unknown|accepted)\.([0-9a-f]{1,16})\.([0-9a-f]{1,16})$/;
-const contextPattern = /^\{"generation":"([^"]*)"\}$/;
 /** The text that stands for the empty list of generations, in a cluster that never had a forced recovery. */
 const initial = "initial";
 /** Maximum number of generations that a member reports to its peers. Only the newest are sent, so that the header stays small. */
@@ -108,14 +109,19 @@ function descendsFrom(lineage: readonly Generation[], ancestor: readonly Generat
   return last === undefined || lineage.some(({ id }) => id === last.id);
 }
 
-/** Returns the membership change that begins a generation. */
-export function generationConfChange(generation: Generation): ConfChange {
-  const context = new TextEncoder().encode(JSON.stringify({ generation: formatGeneration(generation) }));
+/** Returns the membership change that begins a generation. The entry also has `oldWitness`, so that no crash can separate the two. */
+export function generationConfChange(generation: Generation, oldWitness?: OldWitnessChange): ConfChange {
+  const context = encodeJson({
+    generation: formatGeneration(generation),
+    ...(oldWitness && oldWitnessContext(oldWitness)),
+  });
   return { id: 0n, type: ConfChangeType.updateNode, nodeId: 0n, context };
 }
 
 /** Returns the generation that a membership change begins, or undefined for any other change. */
 export function decodeGenerationChange({ type, nodeId, context }: ConfChange): Generation | undefined {
   if (type !== ConfChangeType.updateNode || nodeId !== 0n) return undefined;
-  return parseGeneration(contextPattern.exec(new TextDecoder().decode(context))?.[1] ?? "");
+
+  const { generation } = decodeJson(context);
+  return typeof generation === "string" ? parseGeneration(generation) : undefined;
 }

@@ -32,6 +32,15 @@ export {
 } from "./member-json.ts";
 export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";
 export { Membership, MembershipCorruptionError, refusalForClients } from "./membership.ts";
+export {
+  changeOldWitnesses,
+  decodeOldWitnessChange,
+  type FenceOwner,
+  type OldWitness,
+  type OldWitnessChange,
+  oldWitnessConfChange,
+  type PendingFence,
+} from "./old-witness.ts";
 export { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";
 export { clusterIdOf, decodeMembers, encodeMembers, findSelf, type OwnView } from "./remote-members.ts";
 export { decodeRemovalCause, encodeRemovalCause, type RemovalCause, removalCauses } from "./removal-cause.ts";

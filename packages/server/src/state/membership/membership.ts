@@ -10,6 +10,14 @@ import { type Backend, type Bucket, buckets } from "../../ports/index.ts";
 import { formatGeneration, type Generation, parseGeneration } from "./generation.ts";
 import { compareIds, formatId, parseId } from "./ids.ts";
 import { decodeMember, encodeMember, type ReadonlyMember } from "./member-json.ts";
+import {
+  changeOldWitnesses,
+  decodeOldWitness,
+  encodeOldWitness,
+  type OldWitness,
+  type OldWitnessChange,
+  storageIdOf,
+} from "./old-witness.ts";
 import { decodeRemovalCause, encodeRemovalCause, type RemovalCause } from "./removal-cause.ts";
 import {
   decodeStoredWitness,
@@ -90,6 +98,7 @@ export class Membership {
   #witness: StoredWitness | undefined;
   #hadWitness = false;
   #generations: readonly Generation[] = [];
+  #oldWitnesses: readonly OldWitness[] = [];
 
   /** Loads the membership from the backend. Throws `MembershipCorruptionError` if a record cannot be decoded. */
   constructor({ backend, maxLearners }: { backend: MembershipBackend; maxLearners: number }) {
@@ -108,6 +117,8 @@ export class Membership {
       .flatMap(({ value }) => parseGeneration(decodeText(value)) ?? [])
       .sort((left, right) => left.index - right.index);
     for (const { id } of this.#generations) this.#removed.delete(id);
+    this.#oldWitnesses = removed.flatMap(({ value }) => decodeOldWitness(value) ?? []);
+    for (const witness of this.#oldWitnesses) this.#removed.delete(storageIdOf(witness));
     this.#hadWitness =
       this.#witness !== undefined || removed.some(({ value }) => decodeText(value) === removedWitnessMark);
 
@@ -180,6 +191,21 @@ export class Membership {
     this.#generations = [...this.#generations, generation];
     const key = encodeText(formatId(generation.id));
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
+  }
+
+  /** The witnesses that quorum recoveries have dropped, in no particular order. A change replaces the object of its witness. */
+  get oldWitnesses(): readonly OldWitness[] {
+    return this.#oldWitnesses;
+  }
+
+  /** Applies a change of the old witnesses. */
+  applyOldWitness(change: OldWitnessChange): void {
+    const keyOf = (witness: OldWitness) => encodeText(formatId(storageIdOf(witness)));
+    for (const witness of this.#oldWitnesses) this.#backend.delete(buckets.membersRemoved, keyOf(witness));
+
+    this.#oldWitnesses = changeOldWitnesses(this.#oldWitnesses, change);
+    for (const witness of this.#oldWitnesses)
+      this.#backend.put(buckets.membersRemoved, keyOf(witness), encodeOldWitness(witness));
   }
 
   /** Returns why the change must be skipped, or `undefined` if it is valid. Every member checks before applying. */

@@ -8,6 +8,7 @@
  */
 import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
+import { decodeJson, encodeJson } from "./json-fields.ts";
 
 /** The ID and URL of a witness. Each ID has its own witness record, and is never used again after the witness is removed. */
 export interface WitnessSetting {
@@ -61,19 +62,8 @@ export function decodeStoredWitness(value: Uint8Array): StoredWitness | undefine
   return setting !== undefined && typeof epoch === "number" ? { ...setting, epoch } : undefined;
 }
 
-function settingOf({ id, url }: Record<string, unknown>): WitnessSetting | undefined {
+/** Returns the ID and URL among the fields of a JSON object, or undefined if either is invalid. */
+export function settingOf({ id, url }: Record<string, unknown>): WitnessSetting | undefined {
   const parsed = parseId(String(id));
   return parsed === undefined || typeof url !== "string" ? undefined : { id: parsed, url };
-}
-
-function encodeJson(value: object): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(value));
-}
-
-function decodeJson(bytes: Uint8Array): Record<string, unknown> {
-  try {
-    return { ...(JSON.parse(new TextDecoder().decode(bytes)) as object) };
-  } catch {
-    return {};
-  }
 }

@@ -162,6 +162,7 @@ const operations = [
   row("-?xxx+", services.Witness.Status),
   row("-?xxx+", services.Witness.Set),
   row("-?xxx+", services.Witness.Remove),
+  row("-?xxx+", services.Witness.Forget),
   row("-?xxx+", services.Doctor.Examine),
   // Without a prefix, Usage reads the whole key space.
   row("-?xxx+", services.Quota.Usage),

@@ -1,0 +1,53 @@
+/** Runs a member's watch of each witness that a quorum recovery has dropped (ADR 0033), and reports their problems. */
+import type { doctorpb } from "@etcd-ts/proto";
+import { within } from "../../lib/wait.ts";
+import type { Member, Service } from "../../member/index.ts";
+import type { OldWitness } from "../../state/membership/index.ts";
+import type { WitnessOptions } from "../witness/index.ts";
+import type { WitnessPorts } from "./consult-witness.ts";
+import { OldWitnessWatch } from "./old-witness-watch.ts";
+import { oldWitnessReadMsMax } from "./supersession.ts";
+
+/** The service that watches all old witnesses of a member's cluster. It does nothing in a cluster that has none. */
+export class OldWitnesses implements Service {
+  readonly #member: Member;
+  readonly #ports: WitnessPorts;
+  /** A change of an old witness replaces its object in the membership, and so begins a new watch. */
+  readonly #watches = new WeakMap<OldWitness, OldWitnessWatch>();
+  /** Whether the member is forcing a new cluster, and may not have applied its change of the old witnesses yet. */
+  #isForcing: boolean;
+
+  constructor(member: Member, witness: WitnessOptions | undefined) {
+    this.#member = member;
+    this.#ports = { ...member.ports, witness };
+    this.#isForcing = member.options.forceNewCluster === true;
+  }
+
+  tick(): void {
+    for (const watch of this.#currentWatches()) watch.tick();
+  }
+
+  /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */
+  async problems(): Promise<doctorpb.Problem[]> {
+    const checks = this.#currentWatches().map((watch) => watch.check());
+    if (checks.length > 0) await within(this.#ports.clock, oldWitnessReadMsMax, Promise.all(checks));
+
+    return this.#currentWatches().flatMap(({ problem }) => problem ?? []);
+  }
+
+  #currentWatches(): OldWitnessWatch[] {
+    const member = this.#member;
+    const { membership } = member;
+    this.#isForcing &&= member.leaderId === 0n;
+
+    // A member that replays the log from before its own addition could find a witness that was forgotten since.
+    if (membership.oldWitnesses.length === 0 || this.#isForcing || membership.member(member.memberId) === undefined)
+      return [];
+
+    return membership.oldWitnesses.map((witness) => {
+      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports: this.#ports, witness });
+      this.#watches.set(witness, watch);
+      return watch;
+    });
+  }
+}

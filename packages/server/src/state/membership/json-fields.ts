@@ -1,0 +1,20 @@
+/** Encodes and decodes the JSON objects that etcd-ts adds to the membership, in log entries and in the store. */
+
+/** Returns an object as JSON in UTF-8. */
+export function encodeJson(value: object): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(value));
+}
+
+/** Returns the fields of a JSON object. Any other input has no fields. */
+export function decodeJson(bytes: Uint8Array): Record<string, unknown> {
+  try {
+    return fieldsOf(JSON.parse(new TextDecoder().decode(bytes)));
+  } catch {
+    return {};
+  }
+}
+
+/** Returns the fields of a value if it is an object, and otherwise none. */
+export function fieldsOf(value: unknown): Record<string, unknown> {
+  return typeof value === "object" ? { ...value } : {};
+}

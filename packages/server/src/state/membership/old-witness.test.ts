@@ -1,0 +1,83 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { buckets } from "../../ports/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { decodeGenerationChange, type Generation, generationConfChange } from "./generation.ts";
+import { parseId } from "./ids.ts";
+import { decodeConfigChangeContext, encodeMember } from "./member-json.ts";
+import { Membership } from "./membership.ts";
+import { decodeOldWitnessChange, type OldWitness, type OldWitnessChange, oldWitnessConfChange } from "./old-witness.ts";
+import { decodeWitnessChange } from "./witness-setting.ts";
+
+const pending = { mayBeDrill: true, acceptsLoss: false, voidFences: ["1 0 2"] };
+const witness: OldWitness = { id: 2n ** 64n - 3n, url: "s3://b/ü", survivorId: 2n ** 63n, nonce: 7, pending };
+const { id } = witness;
+
+function start() {
+  const backend = new MemoryBackend();
+  const open = () => new Membership({ backend, maxLearners: 1 });
+  return { backend, open, membership: open() };
+}
+
+test("each change survives its log entry, in which release 1.1 sees only an update of member 0", () => {
+  const changes: OldWitnessChange[] = [
+    { type: "add", witness },
+    { type: "fenced", id },
+    { type: "forget", id },
+    { type: "clear" },
+  ];
+  const generation: Generation = {
+    id: 1n,
+    index: 2,
+    term: 3,
+    commit: 2,
+    loss: "none",
+    survivorId: 4n,
+    survivorAddress: 5n,
+  };
+
+  for (const change of changes) {
+    const beginning = generationConfChange(generation, change);
+    assert.deepEqual(decodeGenerationChange(beginning), generation);
+
+    for (const { context } of [beginning, oldWitnessConfChange(change)]) {
+      assert.deepEqual(decodeOldWitnessChange(context), change);
+      assert.equal(decodeWitnessChange(context), undefined);
+      assert.ok(decodeConfigChangeContext(context, 0n).ok);
+    }
+  }
+});
+
+test("a client's update of member 0 cannot change an old witness", () => {
+  const name = new TextDecoder().decode(oldWitnessConfChange({ type: "clear" }).context);
+  const context = encodeMember({ id: 0n, name, peerUrls: [name], clientUrls: [], isLearner: false });
+  assert.equal(decodeOldWitnessChange(context), undefined);
+});
+
+test("an old witness is stored under a valid member ID, beside the mark of its removal", () => {
+  const { backend, membership, open } = start();
+  membership.applyWitness({ type: "set", id, url: witness.url, onlyFirst: false }, 1);
+  membership.applyOldWitness({ type: "add", witness });
+  membership.applyWitness({ type: "remove" }, 2);
+
+  const reopened = open();
+  assert.deepEqual([reopened.oldWitnesses, reopened.hadWitness, reopened.isRemoved(id)], [[witness], true, true]);
+
+  const stored = backend.slice(buckets.membersRemoved, { start: new Uint8Array(0), limit: 10 });
+  assert.deepEqual(
+    stored.map(({ key }) => parseId(new TextDecoder().decode(key))),
+    [2n, id],
+  );
+});
+
+test("a late confirmation of its fence does not bring back a witness that was forgotten", () => {
+  const { membership, open } = start();
+  const other = { ...witness, id: 5n };
+  for (const one of [witness, other]) membership.applyOldWitness({ type: "add", witness: one });
+  membership.applyOldWitness({ type: "forget", id });
+  for (const one of [witness, other]) membership.applyOldWitness({ type: "fenced", id: one.id });
+  assert.deepEqual(open().oldWitnesses, [{ ...other, pending: undefined }]);
+
+  membership.applyOldWitness({ type: "clear" });
+  assert.deepEqual(open().oldWitnesses, []);
+});

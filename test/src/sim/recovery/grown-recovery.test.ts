@@ -1,0 +1,154 @@
+/** Tests that a recovered cluster which has gained voters still stops when an operator chooses another history. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatId, requestRejoin } from "@etcd-ts/server/testing";
+import type { Machine } from "../operations/machine.ts";
+import { Terminal } from "../operations/terminal.ts";
+import { dataDir } from "../operations/volume.ts";
+import { allWait, copyOn, grownRecovery, keepData } from "./witness-site.ts";
+
+const replaced = /automatic action .*replace-witness/;
+
+/** Returns a recovered cluster that waits as `abandoned`, beside an old majority that serves. */
+async function abandonedRecovery() {
+  const cluster = await grownRecovery();
+  await keepData(cluster.majority);
+  await allWait(cluster.site, cluster.recovered, "abandoned");
+  return cluster;
+}
+
+test("all running members of an abandoned recovery wait, and stay empty until they can join the old cluster", async () => {
+  const { site, leader, survivor, recovered } = await abandonedRecovery();
+  await site.put(leader, "kept");
+
+  for (const { volume } of recovered) await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  await site.pass(30_000);
+  assert.ok(recovered.every(({ member }) => member === undefined));
+
+  site.isolate(...recovered.slice(1));
+  await site.until(() => survivor.member !== undefined && site.has(survivor, "kept"));
+});
+
+test("an abandoned recovery that is started again without its survivor elects no leader", async () => {
+  const { site, majority, recovered } = await grownRecovery();
+  const heirs = recovered.slice(1);
+  for (const machine of recovered) machine.stop();
+  await keepData(majority);
+  await site.logged(replaced);
+
+  site.log.length = 0;
+  for (const machine of heirs) machine.start();
+  await allWait(site, heirs, "abandoned");
+  assert.doesNotMatch(site.log.join("\n"), /elected leader/);
+});
+
+test("doctor does not wait for the next periodic check to find that its cluster is abandoned", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const { cutOff } = site.world.storage;
+  for (const { host } of recovered) cutOff.add(host);
+  await keepData(majority);
+  await site.logged(replaced);
+
+  cutOff.clear();
+  void survivor.member!.doctor.examine();
+  await site.pass(500);
+  assert.ok(recovered.every(({ process }) => process?.waiting?.code === "abandoned"));
+});
+
+test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async () => {
+  const { site, leader, survivor, majority, recovered } = await abandonedRecovery();
+
+  for (let round = 0; round < 2; round++) {
+    await site.put(leader, `old ${round}`);
+    await keepData(recovered);
+    await allWait(site, majority);
+
+    await site.pass(25_000);
+    await site.put(survivor, `recovered ${round}`);
+    await keepData(majority);
+    await allWait(site, recovered, "abandoned");
+  }
+});
+
+test("rejoin --keep-data on a minority of an abandoned recovery leaves the old cluster alone", async () => {
+  const { site, leader, survivor } = await abandonedRecovery();
+  await keepData([survivor]);
+  await site.pass(45_000);
+  await site.put(leader, "kept");
+  assert.equal(survivor.member?.leaderId, 0n);
+});
+
+test("a member that was down while its cluster overruled the abandonment does not wait, and neither does a new one", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const [, early, late] = recovered as [Machine, Machine, Machine];
+  late.stop();
+  await keepData(majority);
+  await allWait(site, [survivor, early], "abandoned");
+  await keepData([survivor, early]);
+  await allWait(site, majority);
+
+  late.start();
+  await site.put(late, "later");
+  early.replaceVolume();
+  await site.put(early, "last");
+  await site.pass(25_000);
+  assert.ok(recovered.every(({ member }) => member?.serving));
+});
+
+test("a later recovery on an old member stops the recovered cluster before it serves", async () => {
+  const { site, leader, recovered } = await grownRecovery();
+  const { lines } = await site.recover(leader, { acceptsLoss: true });
+  assert.match(lines.join(" "), /whose cluster would STOP/);
+
+  await site.startAlone(leader);
+  assert.deepEqual(
+    recovered.map(({ process }) => process?.waiting?.code),
+    ["fenced", "fenced", "fenced"],
+  );
+});
+
+test("a recovery on a member of an abandoned recovery is refused, and stops the old cluster if it accepts the loss", async () => {
+  const { site, majority, recovered } = await abandonedRecovery();
+  const heir = recovered[1]!;
+  assert.match((await site.recover(heir)).plan!.refusal!, /has abandoned .*--accept-data-loss/);
+
+  const { lines } = await site.recover(heir, { acceptsLoss: true });
+  assert.match(lines.join(" "), /STOPS that cluster/);
+  await site.startAlone(heir);
+  await allWait(site, majority);
+  await site.put(heir, "later");
+});
+
+test("a cluster that was recovered a second time still stops when its first recovery is abandoned", async () => {
+  const { site, majority, recovered } = await grownRecovery();
+  const heir = recovered[1]!;
+  for (const machine of recovered) machine.stop();
+  await site.recover(heir);
+  await site.startAlone(heir);
+
+  await keepData(majority);
+  await allWait(site, [heir], "abandoned");
+});
+
+test("a drill on a copy of an abandoned member serves, and leaves the old cluster alone", async () => {
+  const { site, leader, survivor } = await abandonedRecovery();
+  const drill = copyOn(site, survivor.volume.copy());
+  await site.recover(drill, { isDrill: true });
+  await site.startAlone(drill);
+
+  await site.pass(35_000);
+  await site.put(drill, "practice");
+  await site.put(leader, "kept");
+});
+
+test("after witness forget, neither a member nor one that joins later stops for the old witness", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const folder = `etcd-witness-${formatId(survivor.member!.membership.oldWitnesses[0]!.id)}`;
+  assert.equal((await new Terminal(site.world).etcdctlAt([survivor], ["witness", "forget", folder])).code, 0);
+  await keepData(majority);
+  await site.logged(replaced);
+
+  recovered[2]!.replaceVolume();
+  await site.pass(45_000);
+  assert.ok(recovered.every(({ member }) => member?.serving));
+});
