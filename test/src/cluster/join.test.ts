@@ -73,9 +73,9 @@ test("with the same --join flags, three members bootstrap, a wiped member rejoin
   assert.match(readFileSync(audit, "utf8"), /recover-quorum.*\n.*add-learner/);
 });
 
-test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and rejoin --keep-data stops that copy instead", async (t) => {
+test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and rejoin --keep-data stops that cluster instead", async (t) => {
   const directory = freshDirectory(t);
-  const [first, second, drill, copy] = (await nodesIn(directory, 4)) as [Node, Node, Node, Node];
+  const [first, second, drill, copy, joiner] = (await nodesIn(directory, 5)) as [Node, Node, Node, Node, Node];
   const etcdutl = async (command: string, { dataDir }: Node, ...args: string[]) => {
     const { code, stderr } = await runProgram(bin("etcdutl"), [command, "--data-dir", dataDir, ...args]);
     assert.equal(code, 0, stderr);
@@ -104,7 +104,17 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await etcdutl("recover-quorum", copy);
   const survivor = copy.start();
   await survivor.serving();
-  await survivor.stop();
+  await etcdctl(
+    copy,
+    "member",
+    "update",
+    /^\w+/.exec(await etcdctl(copy, "member", "list"))![0],
+    `--peer-urls=${copy.peerUrl}`,
+  );
+  const added = joiner.start("--join", copy.peerUrl);
+  await mentions([survivor], '"action":"promote"');
+  await etcdctl(joiner, "put", "key", "abandoned");
+  await kill([survivor, added]);
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
@@ -112,10 +122,10 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await mentions(pair, "replace-witness");
   await Promise.all(pair.map((one) => one.serving()));
 
-  const abandoned = copy.start();
-  await mentions([abandoned], '"code":"abandoned"');
+  const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];
+  for (const one of abandoned) await mentions([one], '"code":"abandoned"');
   assert.equal(await etcdctl(second, "get", "key"), "key\nkept\n");
-  await kill([...pair, abandoned]);
+  await kill([...pair, ...abandoned]);
 });
 
 test("with authentication on and no peer mTLS, a member can join only with --join-token-file", async (t) => {
