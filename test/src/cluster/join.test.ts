@@ -119,7 +119,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
   for (const node of [first, second]) await etcdutl("rejoin", node, "--keep-data");
-  await mentions(pair, "replace-witness");
+  for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
 
   const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];

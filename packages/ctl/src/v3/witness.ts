@@ -65,9 +65,9 @@ const removeCommand: Command<Session> = {
 
 const forgetCommand: Command<Session> = {
   use: "forget <folder>",
-  short: "Stops fencing and watching an old witness, which a quorum recovery has dropped",
-  long: `Stops fencing and watching an old witness, which a quorum recovery has dropped. "witness status" lists the folders.
-Make sure first that no data directory from before the recovery is started again: this cluster would not notice that it serves too.
+  short: "Stops watching an old witness, which a quorum recovery has fenced",
+  long: `Stops watching an old witness, which a quorum recovery has fenced. "witness status" lists the folders.
+Make sure first that no member with the other history can start again: it could then serve beside this cluster.
 A majority of the members must be running.`,
   argumentCount: 1,
   async run(session) {

@@ -5,9 +5,9 @@ import { formatId, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
-import { allWait, copyOn, grownRecovery, keepData } from "./witness-site.ts";
+import { allWait, copyOn, grownRecovery, keepData, problemsAt } from "./witness-site.ts";
 
-const replaced = /automatic action .*replace-witness/;
+const overruled = /automatic action .*overrule-fence/;
 
 /** Returns a recovered cluster that waits as `abandoned`, beside an old majority that serves. */
 async function abandonedRecovery() {
@@ -34,7 +34,7 @@ test("an abandoned recovery that is started again without its survivor elects no
   const heirs = recovered.slice(1);
   for (const machine of recovered) machine.stop();
   await keepData(majority);
-  await site.logged(replaced);
+  await site.logged(overruled);
 
   site.log.length = 0;
   for (const machine of heirs) machine.start();
@@ -47,7 +47,7 @@ test("doctor does not wait for the next periodic check to find that its cluster 
   const { cutOff } = site.world.storage;
   for (const { host } of recovered) cutOff.add(host);
   await keepData(majority);
-  await site.logged(replaced);
+  await site.logged(overruled);
 
   cutOff.clear();
   void survivor.member!.doctor.examine();
@@ -146,9 +146,56 @@ test("after witness forget, neither a member nor one that joins later stops for 
   const folder = `etcd-witness-${formatId(survivor.member!.membership.oldWitnesses[0]!.id)}`;
   assert.equal((await new Terminal(site.world).etcdctlAt([survivor], ["witness", "forget", folder])).code, 0);
   await keepData(majority);
-  await site.logged(replaced);
+  await site.logged(overruled);
 
   recovered[2]!.replaceVolume();
   await site.pass(45_000);
   assert.ok(recovered.every(({ member }) => member?.serving));
+});
+
+test("old members that overrule the fence during an outage of the store stop the recovered cluster later, even without a witness", async () => {
+  const { site, leader, majority, recovered } = await grownRecovery();
+  const { cutOff } = site.world.storage;
+  for (const { host } of majority) cutOff.add(host);
+  await keepData(majority);
+  await site.logged(/automatic action failed .*replace-witness/);
+  assert.match(await problemsAt(site, leader), /cannot overrule the fence/);
+  await site.finish(leader.member!.witness.remove());
+
+  cutOff.clear();
+  await allWait(site, recovered, "abandoned");
+  await site.put(leader, "kept");
+
+  await keepData(recovered);
+  await allWait(site, majority);
+});
+
+test("members that were down while one of them was recovered from an abandonment do not serve beside it", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const others = recovered.slice(1);
+  for (const machine of others) machine.stop();
+  await keepData(majority);
+  await allWait(site, [survivor], "abandoned");
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+
+  site.isolate(survivor);
+  for (const machine of others) machine.start();
+  await allWait(site, others);
+});
+
+test("an old witness that hangs is read less and less often, and doctor says how to forget it", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const { storage } = site.world;
+  for (const machine of [...majority, ...recovered.slice(1)]) machine.stop();
+  storage.cutOff.add(survivor.host);
+  await site.pass(15_000);
+  assert.equal(await problemsAt(site, survivor), "");
+
+  storage.witnessLatencyMs = 5_000;
+  const before = storage.witnessRequestCount;
+  for (let minute = 0; minute < 5; minute++) await site.pass(60_000);
+  assert.ok(storage.witnessRequestCount - before <= 8);
+  assert.match(await problemsAt(site, survivor), /cannot read the old witness.*etcdctl witness forget etcd-witness-/);
 });

@@ -6,7 +6,7 @@ import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
 import { addForceFlag } from "./recovery-site.ts";
-import { allWait, copyOn, fencedPair, keepData, partitionedSites } from "./witness-site.ts";
+import { allWait, copyOn, fencedPair, interruptedRecovery, keepData, partitionedSites } from "./witness-site.ts";
 
 test("members that have kept their data wait if the survivor returns, although its recovery had accepted their loss", async () => {
   const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
@@ -31,7 +31,7 @@ for (const state of ["running", "restarted"]) {
     await allWait(site, majority);
     if (state === "restarted") survivor.stop();
     await keepData(majority);
-    await site.logged(/automatic action .*replace-witness/);
+    await site.logged(/automatic action .*overrule-fence/);
 
     if (state === "restarted") site.isolate();
     survivor.start();
@@ -56,7 +56,7 @@ test("a leftover --force-new-cluster does not let an abandoned survivor serve", 
   for (const machine of majority) machine.start();
   await allWait(site, majority);
   await keepData(majority);
-  await site.logged(/automatic action .*replace-witness/);
+  await site.logged(/automatic action .*overrule-fence/);
 
   site.log.length = 0;
   survivor.start();
@@ -64,7 +64,7 @@ test("a leftover --force-new-cluster does not let an abandoned survivor serve", 
   assert.doesNotMatch(site.log.join("\n"), /elected leader/);
 });
 
-test("a leader that remembers an overruled fence does not replace a witness that has a later one", async () => {
+test("a leader that remembers an overruled fence stops if the witness has a later one", async () => {
   const { site, leader, follower } = await fencedPair();
   const { cutOff } = site.world.storage;
   const second = copyOn(site, follower.volume.copy());
@@ -168,17 +168,7 @@ for (const witness of ["reachable", "unreachable"]) {
 }
 
 test("a member whose recovery was canceled after its fence writes a new fence when it is recovered again", async () => {
-  const { site, survivor, majority } = await partitionedSites();
-  site.stopAll();
-  const unchanged = survivor.volume.copy();
-  await site.recover(survivor);
-  await site.startAlone(survivor);
-
-  // The unchanged data with the survivor's record of its fence is what a crash leaves just before the log is changed.
-  const path = `${dataDir}/member/witness-fence`;
-  unchanged.disk.place(path, survivor.volume.disk.contents(path));
-  survivor.stop();
-  survivor.volume = unchanged;
+  const { site, survivor, majority } = await interruptedRecovery();
   for (const machine of majority) machine.start();
   await allWait(site, majority);
   site.stopAll();

@@ -5,13 +5,13 @@ import { formatId } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
 import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
-import { dataDir } from "../operations/volume.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import {
   allWait,
   degradedPair,
   forcedCopy,
   grow,
+  interruptedRecovery,
   keepData,
   outdatedImage,
   pair,
@@ -54,7 +54,7 @@ test("the other members write the pending fence after the survivor has been repl
   await site.put(heir, "new");
   const survivorId = heir.member!.membership.generations.at(-1)!.survivorId;
   await new Terminal(site.world).etcdctlAt([heir], ["member", "remove", formatId(survivorId)]);
-  assert.match(await problemsAt(site, heir), /has not fenced the old witness yet/);
+  assert.match(await problemsAt(site, heir), /cannot fence the old witness/);
 
   for (const machine of majority) machine.start();
   site.world.storage.heal();
@@ -121,7 +121,7 @@ test("a cluster that depends on its new witness keeps committing when it writes 
   await site.put(survivor, "degraded");
 
   restore();
-  await site.logged(/fenced the old witness/);
+  await site.logged(/automatic action .*fence-witness/);
   await site.pass(15_000);
   await site.put(survivor, "later");
 });
@@ -140,7 +140,7 @@ test("a survivor that finds another recovery's fence when the witness returns wa
   await allWait(site, [follower]);
   leader.stop();
   await keepData([follower]);
-  await site.logged(/fenced the old witness/);
+  await site.logged(/automatic action .*fence-witness/);
   await site.put(follower, "later");
 });
 
@@ -155,11 +155,11 @@ for (const restarts of [0, 2]) {
       await site.startAlone(follower);
     }
 
-    assert.match(await problemsAt(site, follower), /has not fenced the old witness yet/);
+    assert.match(await problemsAt(site, follower), /cannot fence the old witness/);
 
     site.world.storage.heal();
     await site.waits(leader, "fenced");
-    assert.doesNotMatch(await problemsAt(site, follower), /has not fenced/);
+    assert.doesNotMatch(await problemsAt(site, follower), /cannot fence/);
   });
 }
 
@@ -193,22 +193,59 @@ test("--force-new-cluster at a new address fences a witness that returns togethe
 });
 
 test("a pending fence replaces the fence of the same survivor's interrupted attempt", async () => {
-  const { site, survivor } = await partitionedSites();
-  site.stopAll();
-  const unchanged = survivor.volume.copy();
-  await site.recover(survivor);
-  await site.startAlone(survivor);
-
-  // The unchanged data with the survivor's record of its fence is what a crash leaves just before the log is changed.
-  const path = `${dataDir}/member/witness-fence`;
-  unchanged.disk.place(path, survivor.volume.disk.contents(path));
-  survivor.stop();
-  survivor.volume = unchanged;
+  const { site, survivor } = await interruptedRecovery();
   site.world.storage.cutOff.add(survivor.host);
   await site.recover(survivor);
   await site.startAlone(survivor);
 
   site.world.storage.heal();
-  await site.logged(/fenced the old witness/);
+  await site.logged(/automatic action .*fence-witness/);
   await site.put(survivor, "later");
 });
+
+test("of two pending fences that both accept the loss, exactly one stays", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  const sides = [survivor, majority[0]!];
+  site.stopAll();
+  for (const machine of sides) {
+    site.world.storage.cutOff.add(machine.host);
+    await site.recover(machine, { acceptsLoss: true });
+    await site.startAlone(machine);
+  }
+
+  // Restart them half a second apart, so that each finds the other's fence before it has confirmed its own.
+  site.stopAll();
+  site.world.storage.heal();
+  for (const machine of sides) {
+    machine.start();
+    await site.pass(500);
+  }
+
+  await site.pass(20_000);
+  assert.equal(sides.filter(({ member }) => member?.isLeader).length, 1);
+});
+
+for (const witness of ["reachable", "unreachable"]) {
+  test(`a survivor does not replace its own overruled fence in a witness that is ${witness}, unless the loss is accepted`, async () => {
+    const { site, leader, survivor, majority } = await interruptedRecovery();
+    for (const machine of majority) machine.start();
+    await allWait(site, majority);
+    await keepData(majority);
+    await site.logged(/automatic action .*overrule-fence/);
+
+    if (witness === "reachable") {
+      assert.match((await site.recover(survivor)).plan!.refusal!, /has gone on in spite of an earlier/);
+    } else {
+      site.world.storage.cutOff.add(survivor.host);
+      await site.recover(survivor);
+      await site.startAlone(survivor);
+      site.world.storage.heal();
+      await allWait(site, [survivor]);
+    }
+    await site.put(leader, "kept");
+
+    await site.recover(survivor, { acceptsLoss: true });
+    await site.startAlone(survivor);
+    await allWait(site, majority);
+  });
+}

@@ -58,6 +58,22 @@ export async function fencedPair() {
   return cluster;
 }
 
+/** Returns a stopped cluster in which `survivor` has fenced the witness, and has crashed just before it changed its log. */
+export async function interruptedRecovery() {
+  const cluster = await partitionedSites();
+  const { site, survivor } = cluster;
+  site.stopAll();
+  const unchanged = survivor.volume.copy();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+
+  const path = `${dataDir}/member/witness-fence`;
+  unchanged.disk.place(path, survivor.volume.disk.contents(path));
+  survivor.stop();
+  survivor.volume = unchanged;
+  return cluster;
+}
+
 /**
  * Lets `count` new machines join the cluster of `survivor`, cut off from all others like the survivor. Returns that cluster's
  * machines once all are voters.

@@ -29,7 +29,7 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
-import { findSupersession } from "../recovery/index.ts";
+import { findSupersessions, firstInForce } from "../recovery/index.ts";
 import { overruleFence, readOverruledSurvivor } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
@@ -407,8 +407,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const { raftLog } = this.#generation;
     assert(raftLog !== undefined, "the WAL is opened before the store");
 
-    const opened = { ...this.#options, ...identity, history: { raftLog, appliedIndex, membership } };
-    const superseded = isForced ? undefined : await findSupersession(this.#ports, opened);
+    const opened = { ...identity, history: { raftLog, appliedIndex, membership } };
+    const evidence = isForced ? [] : await findSupersessions(this.#ports, opened);
+    const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: this.#options });
     if (superseded !== undefined) throw new QuarantineError(superseded.stop);
 
     // Also ask the members that `--join` does not list whether this member was removed. After machines were replaced, `--join` may

@@ -9,8 +9,8 @@ import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
-import type { OldWitness, PendingFence } from "../../state/membership/index.ts";
-import { nonceLimit, overruleFence, readVoidFences } from "../witness/index.ts";
+import type { FenceOwner, OldWitness, PendingClaim } from "../../state/membership/index.ts";
+import { nonceLimit, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -25,7 +25,7 @@ import {
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
 import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
 import type { RecoveryRequest } from "./recovery-files.ts";
-import { findSupersession } from "./supersession.ts";
+import { findSupersessions } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** The I/O interfaces of a starting member that a recovery uses. */
@@ -48,16 +48,16 @@ export interface ForcedRecovery {
 export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness"> | { readonly refusal: string };
 
 /** A recovery that has consulted its witness. */
-interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingFence, "mayBeDrill"> {
+interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "mayBeDrill"> {
+  readonly owner: FenceOwner;
   readonly target: WitnessTarget;
   readonly witness: WitnessFinding;
 }
 
 /** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
-  const { clock, disk, log } = ports;
+  const { clock, disk, log, random } = ports;
   const { survivor, request, hasMoved } = recovery;
-  const folder = { disk, memberDir: memberPaths(survivor).member };
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
@@ -66,7 +66,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const [backup, witness, superseded] = await Promise.all([
     consultBackup(clock, { survivor, store: ports.backup?.store }),
     target && consultWitness(ports, survivor, { hasMoved, stoppedTokens: request?.stoppedTokens }),
-    request?.isDrill === true ? undefined : findSupersession(ports, survivor),
+    request?.isDrill === true ? [] : findSupersessions(ports, survivor),
   ]);
 
   // Fail instead of canceling, because an ordinary start would run the copy of a drill as a member of the original cluster.
@@ -80,7 +80,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   if (isDrill) {
-    await detachFromWitness(disk, folder.memberDir);
+    await detachFromWitness(disk, memberPaths(survivor).member);
     return { loss: "unknown", oldWitness: { type: "clear" } };
   }
 
@@ -89,11 +89,15 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
       refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
     };
 
-  const old = target && witness && (await fence(ports, { target, witness, request, mayBeDrill }));
+  const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
+  const old = target && witness && (await fence(ports, { target, witness, owner, request, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;
-  if (superseded !== undefined) await overruleFence(folder, superseded.stop.fence);
 
-  const oldWitness = old && ({ type: "add", witness: old } as const);
+  // Take the witnesses that show another history with a new owner, so that the members which are removed now do not regain their claim.
+  const pending = { mayBeDrill: false, acceptsLoss, voidFences: [] };
+  const witnesses = [...superseded.map((one) => ({ ...one.witness, owner, pending })), ...(old ? [old] : [])];
+  const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
+
   if (acceptsLoss) return { loss: "accepted", oldWitness };
   if (plan.loss !== "none" || old?.pending !== undefined) return { loss: "unknown", oldWitness };
 
@@ -117,17 +121,17 @@ function hasWorsened(
  */
 async function fence(
   ports: RecoveryPorts,
-  { target, witness, request, mayBeDrill }: Fencing,
+  { target, witness, owner, request, mayBeDrill }: Fencing,
 ): Promise<OldWitness | { readonly refusal: string }> {
-  const { clock, disk, random } = ports;
-  const { witnessId: id, url, memberId: survivorId, memberDir } = target;
-  const old = { id, url, survivorId, nonce: random.below(nonceLimit) };
+  const { clock, disk } = ports;
+  const { witnessId: id, url, memberDir } = target;
+  const old = { id, url, owner, pending: undefined };
 
   const voidFences = await readVoidFences({ disk, memberDir });
-  const pending: PendingFence = { mayBeDrill, acceptsLoss: request?.acceptsLoss === true, voidFences };
+  const pending = { mayBeDrill, acceptsLoss: request?.acceptsLoss === true, voidFences };
   if (witness instanceof Error) return { ...old, pending };
 
-  const fenced = await withWitness(ports, target, (access) => access.fence(witness, old.nonce));
+  const fenced = await withWitness(ports, target, (access) => access.fence(witness, owner.nonce));
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (fenced instanceof Error) {
     const isNeededNow = request?.loss === "none" || witness.mayBeServing;
@@ -135,7 +139,7 @@ async function fence(
   }
 
   // Wait until the running members have found the fence. Even a minority may be serving, with members that cannot reach the witness.
-  // The cluster of another recovery writes no tokens there, so assume that it is running.
+  // The cluster that has claimed a fenced witness writes no tokens there, so assume that it is running.
   if (witness.running.length > 0 || witness.rivalId !== undefined) await waitMs(clock, signOfLifeMs);
   return old;
 }

@@ -13,5 +13,5 @@ export {
 } from "./recovery-files.ts";
 export { RecoveryTrigger } from "./recovery-trigger.ts";
 export { type RecoveryOptions, type RecoveryResult, type RequestPorts, requestRecovery } from "./request-recovery.ts";
-export { findSupersession } from "./supersession.ts";
+export { findSupersessions, firstInForce } from "./supersession.ts";
 export { readSurvivor, type Survivor } from "./survivor.ts";

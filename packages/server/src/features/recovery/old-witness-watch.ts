@@ -1,22 +1,24 @@
 /**
- * Keeps a recovered cluster from serving beside another history, even if the two cannot reach each other (ADR 0033). Every member
- * reads the witnesses that recoveries have dropped, until an operator runs `etcdctl witness forget`.
+ * Keeps the two sides of a quorum recovery from both serving, even if they cannot reach each other (ADR 0033). Every member reads the
+ * witness that the recovery has fenced, until an operator runs `etcdctl witness forget`.
  *
- * Invariants: a member that reads an old witness either finds its cluster's fence, or stops, or writes that fence. It writes only
+ * Invariants: a member that reads an old witness either finds its cluster's claim, or stops, or writes that claim. It writes only
  * after a quorum has confirmed its state.
  */
 import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import { closeBreach, type FenceBreach, findBreach, folderOf, readToken, type WitnessPlace } from "../witness/index.ts";
+import { checkClaim, folderOf, readToken, type WitnessPlace, writeClaim } from "../witness/index.ts";
 import { signOfLifeMs, type WitnessPorts, withPlace } from "./consult-witness.ts";
-import { judgeBreach } from "./supersession.ts";
+import { firstInForce, oldWitnessReadMsMax, supersessionsBy } from "./supersession.ts";
 
 /** The interval between checks. It is below `signOfLifeMs`, which is how long a later recovery waits for this cluster to stop. */
 const checkIntervalMs = 10_000;
 /** The delay before a check that continues the work of the previous one. */
 const followUpMs = 1_000;
+/** The longest interval between checks of a store that hangs. Each call to a hung mount can block a thread for good. */
+const hungIntervalMsMax = 300_000;
 
 /** One member's watch of one old witness. */
 export class OldWitnessWatch {
@@ -25,10 +27,14 @@ export class OldWitnessWatch {
   readonly #witness: OldWitness;
   #dueMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
-  /** Whether the fence was in place when the witness was last read. Before the first read, this is what the cluster has recorded. */
-  #isFenced: boolean;
+  /** Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded. */
+  #hasClaim: boolean;
+  /** Whether the last check would have written the claim, if the member had had a leader. */
+  #needsLeader = false;
   /** Why the last check has failed; empty if it has not. */
   #error = "";
+  /** Number of consecutive checks that have failed slowly. */
+  #hangCount = 0;
   /** Why this watch has stopped the member; empty if it has not. */
   #stopCause = "";
   /** The first token of the survivor's original that was read, and the time from which an unchanged token shows that it is stopped. */
@@ -38,37 +44,42 @@ export class OldWitnessWatch {
     this.#member = member;
     this.#ports = ports;
     this.#witness = witness;
-    this.#isFenced = witness.pending === undefined;
+    this.#hasClaim = witness.pending === undefined;
   }
 
-  /** The problem that the last check has left, if any. */
+  /** The problem that the last check has left, if any. A missing quorum is not among them, because `doctor` reports that itself. */
   get problem(): doctorpb.Problem | undefined {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
-    if (this.#isFenced) return undefined;
+    if (this.#needsLeader || (this.#hasClaim && this.#hangCount === 0)) return undefined;
 
     const { id, url } = this.#witness;
     const message =
-      `its quorum recovery has not fenced the old witness yet${this.#error && ` (${this.#error})`}, so old members may be serving too. ` +
-      `Make ${url} reachable. If it is lost for good, make sure that the old members are stopped, and run etcdctl witness forget ${folderOf(id)}`;
+      `${this.#risk}${this.#error && ` (${this.#error})`}. Make ${url} reachable. If it is lost for good, make sure that no ` +
+      `member with another history can start, and run etcdctl witness forget ${folderOf(id)}`;
     return { message, command: "", loses: "", isCritical: false };
   }
 
+  /** Starts a check if one is due. */
   tick(): void {
-    if (this.#ports.clock.nowMs() >= this.#dueMs) void this.check();
+    const hasGotLeader = this.#needsLeader && this.#member.leaderId !== 0n;
+    if (hasGotLeader || this.#ports.clock.nowMs() >= this.#dueMs) void this.check();
   }
 
   /** Checks the witness, or joins the check in progress. Never rejects. */
   check(): Promise<void> {
-    const { clusterId, memberId } = this.#member;
-    const { id: witnessId, url } = this.#witness;
-
-    this.#checking ??= withPlace(this.#ports, { witnessId, url, clusterId, memberId }, (place) =>
-      this.#enforce(place),
-    ).then(
-      (outcome) => this.#checked(outcome),
-      (error: Error) => this.#member.fail(error),
-    );
+    this.#checking ??= this.#run()
+      .catch((error: Error) => this.#member.fail(error))
+      .finally(() => {
+        this.#checking = undefined;
+      });
     return this.#checking;
+  }
+
+  /** The consequence of a failed check, for the operator. */
+  get #risk(): string {
+    if (this.#hasClaim) return "cannot read the old witness, so it would not notice that another history was chosen";
+    if (this.#witness.owner !== undefined) return "cannot fence the old witness, so old members may be serving too";
+    return "cannot overrule the fence in the old witness, so the recovered cluster may be serving too";
   }
 
   /** Whether the member has stopped, or the cluster has changed or forgotten this witness. */
@@ -77,52 +88,85 @@ export class OldWitnessWatch {
     return lifetime.isOver || !membership.oldWitnesses.includes(this.#witness);
   }
 
+  /** Runs one check, logs a new failure, and schedules the next check. */
+  async #run(): Promise<void> {
+    const { clock, log } = this.#ports;
+    const { clusterId, memberId } = this.#member;
+    const { id: witnessId, url } = this.#witness;
+
+    const startedMs = clock.nowMs();
+    this.#needsLeader = false;
+    const address = { witnessId, url, clusterId, memberId };
+    const outcome = await withPlace(this.#ports, address, (place) => this.#enforce(place));
+
+    const error = outcome instanceof Error ? outcome.message : "";
+    if (error !== "" && this.#error === "" && !this.#isOver)
+      log.warn(`${this.#risk}; will retry`, { url, folder: folderOf(witnessId), error });
+    this.#error = error;
+
+    const hasHung = error !== "" && clock.nowMs() - startedMs >= oldWitnessReadMsMax;
+    this.#hangCount = hasHung ? this.#hangCount + 1 : 0;
+    this.#dueMs = clock.nowMs() + (outcome instanceof Error ? this.#retryMs() : outcome);
+  }
+
+  /** Returns the delay after a failed check. It grows while the store hangs, unless a claim has yet to be written. */
+  #retryMs(): number {
+    return this.#hasClaim
+      ? Math.min(hungIntervalMsMax, checkIntervalMs * Math.max(1, this.#hangCount))
+      : checkIntervalMs;
+  }
+
   /** Reads the witness and acts on it. Resolves with the delay before the next check. */
   async #enforce(place: WitnessPlace): Promise<number> {
     const member = this.#member;
     const witness = this.#witness;
 
-    const breach = await findBreach(place, witness);
-    this.#isFenced = breach === undefined;
-    if (breach === undefined) {
-      if (witness.pending !== undefined) await this.#record("fenced");
+    const missing = await checkClaim(place, witness);
+    this.#hasClaim = missing === undefined;
+    if (missing === undefined) {
+      if (witness.pending !== undefined) await this.#record("claimed");
       return checkIntervalMs;
     }
 
-    const superseded = await judgeBreach(breach, { witness, disk: this.#ports.disk, directories: member.options });
+    const evidence = supersessionsBy(witness, missing);
+    const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: member.options });
     if (this.#isOver) return checkIntervalMs;
-    if (superseded !== undefined) {
-      this.#stopCause = superseded.cause;
-      member.events.superseded.emit(superseded.stop);
-      return checkIntervalMs;
-    }
+    if (superseded === undefined) return await this.#claim(place, missing.payload);
 
-    if (witness.pending?.mayBeDrill === true && !(await this.#isOriginalStopped(place))) return followUpMs;
-    return await this.#fence(place, breach);
+    this.#stopCause = superseded.cause;
+    member.events.superseded.emit(superseded.stop);
+    return checkIntervalMs;
   }
 
-  async #fence(place: WitnessPlace, breach: FenceBreach): Promise<number> {
+  /** Writes the cluster's claim, unless its recovery may be a drill. Resolves with the delay before the next check. */
+  async #claim(place: WitnessPlace, payload: Uint8Array): Promise<number> {
     const member = this.#member;
+    const witness = this.#witness;
 
     // A member without a quorum must not stop another cluster. Its own may be given up, or have changed this witness.
-    if (member.leaderId === 0n || (await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
+    this.#needsLeader = member.leaderId === 0n;
+    if (this.#needsLeader) return checkIntervalMs;
+    if (witness.pending?.mayBeDrill === true && !(await this.#isOriginalStopped(place))) return followUpMs;
+    if ((await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
 
-    const isClosed = await closeBreach(place, breach, this.#witness);
-    if (isClosed && !member.lifetime.isOver) {
-      const reason = `old members could serve with ${folderOf(breach.witnessId)}`;
-      this.#ports.log.info("fenced the old witness", { url: this.#witness.url });
-      recordAction(member, { action: "fence-witness", reason });
-    }
+    this.#hasClaim = await writeClaim(place, witness, payload);
+    const action = witness.owner === undefined ? "overrule-fence" : "fence-witness";
+    if (this.#hasClaim && !member.lifetime.isOver)
+      recordAction(member, {
+        action,
+        reason: `${folderOf(witness.id)} would let a cluster with another history serve`,
+      });
     return followUpMs;
   }
 
   /** Returns whether the survivor's original has left its token alone for `signOfLifeMs`. If it has not, ends the drill's watch. */
   async #isOriginalStopped(place: WitnessPlace): Promise<boolean> {
     const { clock, log } = this.#ports;
-    const { survivorId, url } = this.#witness;
+    const { owner, url } = this.#witness;
+    assert(owner !== undefined, "only a recovery can be a drill");
 
     const startedMs = clock.nowMs();
-    const token = await readToken({ ...place, memberId: survivorId });
+    const token = await readToken({ ...place, memberId: owner.survivorId });
     this.#original ??= { token, stoppedAtMs: clock.nowMs() + signOfLifeMs };
     if (token === this.#original.token) return startedMs >= this.#original.stoppedAtMs;
 
@@ -132,29 +176,15 @@ export class OldWitnessWatch {
   }
 
   /** On the leader, changes the cluster's record of this witness. Resolves with whether it has. */
-  async #record(type: "fenced" | "forget"): Promise<boolean> {
-    const { cluster, isLeader } = this.#member;
-    const link = cluster.witness;
+  async #record(type: "claimed" | "forget"): Promise<boolean> {
+    const member = this.#member;
+    const link = member.cluster.witness;
     assert(link !== undefined, "only a cluster with Raft has old witnesses");
+    if (!member.isLeader || (await catchUp(member)) !== undefined) return false;
 
     // The entry needs a majority, so it would block every write of a cluster that depends on its current witness.
     const hasMajority = link.epoch === 0 || link.role === "released";
-    if (!isLeader || !hasMajority || this.#isOver) return false;
+    if (!hasMajority || this.#isOver) return false;
     return (await link.changeOld({ type, id: this.#witness.id })) === undefined;
-  }
-
-  #checked(outcome: number | Error): void {
-    const { clock, log } = this.#ports;
-    const error = outcome instanceof Error ? outcome.message : "";
-    this.#checking = undefined;
-    this.#dueMs = clock.nowMs() + (outcome instanceof Error ? checkIntervalMs : outcome);
-
-    if (error !== "" && this.#error === "" && !this.#isOver) {
-      const text = this.#isFenced
-        ? "cannot read the old witness, so this member would not notice that another history was chosen; will retry"
-        : "cannot fence the old witness, so old members could lead; will retry";
-      log.warn(text, { url: this.#witness.url, folder: folderOf(this.#witness.id), error });
-    }
-    this.#error = error;
   }
 }

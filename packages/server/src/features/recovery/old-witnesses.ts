@@ -1,4 +1,4 @@
-/** Runs a member's watch of each witness that a quorum recovery has dropped (ADR 0033), and reports their problems. */
+/** Runs a member's watch of each witness that a quorum recovery has fenced (ADR 0033), and reports their problems. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";

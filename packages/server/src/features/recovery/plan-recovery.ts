@@ -12,6 +12,8 @@ import type { Survivor } from "./survivor.ts";
 /** How certain it is that a recovery loses acknowledged writes, from best to worst. */
 export const lossLevels = ["none", "possible", "likely"] as const;
 
+const overruledText = "the cluster has gone on in spite of an earlier quorum recovery, and may be serving";
+
 /** The consequences of a quorum recovery from the state of one surviving member. */
 export interface RecoveryPlan {
   /** The index and term of the last entry that is kept. */
@@ -37,8 +39,8 @@ export interface RecoveryPlan {
 export interface Findings {
   readonly witness: WitnessFinding | undefined;
   readonly backup: BackupFinding | undefined;
-  /** The evidence that another history was chosen over that of an earlier recovery, from which the survivor descends. */
-  readonly superseded: Superseded | undefined;
+  /** The evidence in old witnesses that another history was chosen over the survivor's. */
+  readonly superseded: readonly Superseded[];
   readonly acceptsLoss: boolean;
   /** Whether the recovery is a drill, which leaves the witness to the original cluster. */
   readonly isDrill: boolean;
@@ -70,8 +72,8 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
   if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);
-  if (findings.superseded !== undefined && !findings.isDrill)
-    lines.push(`Old witness: ${findings.superseded.cause}. The recovery STOPS that cluster, and gives up its writes.`);
+  for (const { cause } of findings.isDrill ? [] : findings.superseded)
+    lines.push(`Old witness: ${cause}. The recovery STOPS that cluster, and gives up its writes.`);
   lines.push(`Backup: ${describeBackup(survivor, findings.backup)}`);
 
   return { index, term, commit, loss, lines, refusal: refusalOf(survivor, findings) };
@@ -81,7 +83,7 @@ function lossOf(survivor: Survivor, { witness, backup, superseded, isDrill }: Fi
   if (backup !== undefined && !(backup instanceof Error) && backup.index > survivor.index) return "likely";
   if (witness instanceof Error) return "possible";
   if (witness?.mayLackCommits === true) return "likely";
-  if (isDrill || superseded !== undefined) return "possible";
+  if (isDrill || superseded.length > 0) return "possible";
   if (!survivor.isInEveryMajority || survivor.isQuarantined || witness?.isCopy === true) return "possible";
 
   // A leader commits with the previous set of voters until it has applied a change to that set. Only the start of a witness epoch
@@ -96,11 +98,12 @@ function refusalOf(survivor: Survivor, { witness, superseded, acceptsLoss, isDri
   if (acceptsLoss || isDrill) return undefined;
 
   const override = "etcdutl recover-quorum --accept-data-loss";
-  if (superseded !== undefined) return `${superseded.cause}: join it, or if it is lost too, use ${override}`;
+  if (superseded[0] !== undefined) return `${superseded[0].cause}: join it, or if it is lost too, use ${override}`;
   if (witness instanceof UnfinishedWatchError)
     return "the witness failed before it showed whether other members are running: try again";
   if (witness === undefined || witness instanceof Error) return undefined;
 
+  if (witness.isOverruled) return `${overruledText}: join it, or if it is lost too, use ${override}`;
   if (witness.rivalId !== undefined)
     return `the quorum was already recovered on ${rivalOf(survivor, witness.rivalId)}: join it, or if it is lost too, use ${override}; to give up its history, see docs/disaster-recovery.md`;
   if (!witness.mayBeServing) return undefined;
@@ -115,6 +118,7 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
   if (isDrill || witness === undefined) return "this is a drill, so the original cluster keeps it.";
   if (witness instanceof Error)
     return `cannot be read (${witness.message}). Make sure that no other member is running. The recovered cluster keeps trying to fence it.`;
+  if (witness.isOverruled) return `${overruledText}. The recovery STOPS that cluster, and gives up its writes.`;
   if (witness.rivalId !== undefined)
     return (
       `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, and lose its writes since then. ` +

@@ -14,7 +14,7 @@ import {
   spendToken,
   writeRequest,
 } from "./recovery-files.ts";
-import { findSupersession } from "./supersession.ts";
+import { findSupersessions } from "./supersession.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
 
 /** The I/O interfaces that `etcdutl recover-quorum` uses. */
@@ -92,7 +92,7 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
   const [backup, witness, superseded] = await Promise.all([
     consultBackup(ports.clock, { survivor, store }).finally(() => store?.close()),
     isDrill ? undefined : consultWitness(ports, survivor),
-    isDrill ? undefined : findSupersession(ports, survivor),
+    isDrill ? [] : findSupersessions(ports, survivor),
   ]);
 
   const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });

@@ -12,7 +12,7 @@ import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { connectedVoters } from "./witness-peers.ts";
-import { successorOf, WitnessError } from "./witness-place.ts";
+import { WitnessError } from "./witness-place.ts";
 
 /** How long after its last quorum a member still counts as part of it. The members read the fence up to one check (10 s) apart. */
 const quorumMemoryMs = 15_000;
@@ -46,6 +46,8 @@ export class FenceGuard {
   #stopsAtMs = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
   #replacesAtMs = Number.NEGATIVE_INFINITY;
+  /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
+  #nextId: bigint | undefined;
 
   constructor(member: Member, parts: FenceGuardParts) {
     this.#member = member;
@@ -69,7 +71,7 @@ export class FenceGuard {
 
     const { fence } = monitor;
     if (fence?.isVoid === true && member.isLeader && nowMs >= this.#replacesAtMs)
-      void this.#replace(monitor, fence.payload);
+      void this.#replace(monitor.setting, fence.payload);
 
     if (this.#fence() === undefined) this.#stopsAtMs = Number.POSITIVE_INFINITY;
     else if (member.isLeader) this.#stop();
@@ -114,18 +116,18 @@ export class FenceGuard {
   }
 
   /**
-   * Tells the recovered cluster to stop, and sets a new witness in the same store. The fenced one grants no vote, and would stop every member
-   * that joins.
+   * Records the fenced witness as an old one, and sets a new witness in the same store. The fenced one grants no vote, and would stop
+   * every member that joins.
    */
-  async #replace(monitor: WitnessMonitor, fence: Uint8Array): Promise<void> {
-    const { setting } = monitor;
+  async #replace(setting: WitnessSetting, fence: Uint8Array): Promise<void> {
     const member = this.#member;
     this.#replacesAtMs = Number.POSITIVE_INFINITY;
-    const next = { id: successorOf(setting.id), url: setting.url };
+    if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
+    const next = { id: this.#nextId, url: setting.url };
 
     let error: Error | undefined;
     try {
-      await monitor.announceOverruling(fence);
+      await this.#recordAsOld(setting, fence);
       await this.#parts.replace(setting.id, next);
     } catch (failure) {
       error = failure as Error;
@@ -136,6 +138,19 @@ export class FenceGuard {
       this.#replacesAtMs = member.ports.clock.nowMs() + replaceRetryMs;
     if (!member.lifetime.isOver)
       recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
+  }
+
+  /** Makes all members watch the fenced witness, in which they then tell the recovered cluster to stop. This needs no store. */
+  async #recordAsOld({ id, url }: WitnessSetting, fence: Uint8Array): Promise<void> {
+    const { membership, cluster } = this.#member;
+    if (membership.oldWitnesses.some((old) => old.id === id && old.owner === undefined)) return;
+
+    const pending = { mayBeDrill: false, acceptsLoss: false, voidFences: [fenceText(fence)] };
+    const failure = await cluster.witness?.changeOld({
+      type: "add",
+      witnesses: [{ id, url, owner: undefined, pending }],
+    });
+    if (failure !== undefined) throw failure;
   }
 
   /** Returns the fence that applies to this member, if any. */

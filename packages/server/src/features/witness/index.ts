@@ -1,7 +1,7 @@
-export { closeBreach, type FenceBreach, findBreach } from "./fence-chain.ts";
 export { fenceText, overruleFence, readOverruledFences, readOverruledSurvivor, readVoidFences } from "./fence-files.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
+export { checkClaim, type MissingClaim, writeClaim } from "./witness-claim.ts";
 export { witnessExtension } from "./witness-extension.ts";
 export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";

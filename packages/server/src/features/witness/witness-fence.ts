@@ -39,6 +39,8 @@ export interface WitnessEvidence {
    * is the survivor's own ID if the recovery ran on another copy of its data.
    */
   readonly rivalId: bigint | undefined;
+  /** Whether the old members have gone on in spite of the record's fence. Even the survivor's own fence then counts as a rival's. */
+  readonly isOverruled: boolean;
 }
 
 /** A stopped member's access to its witness. Every method rejects with a `WitnessError` or an `ObjectStoreError`. */
@@ -65,12 +67,13 @@ export class WitnessFence {
 
     const isCopy = await isOutdatedCopy(this.#guard);
     const mayLack = mayLackCommits(record, this.#survivor) || (isCopy && record.isHeld);
-    const evidence = { payload, record, isCopy, mayLackCommits: mayLack, holderId: undefined, rivalId: undefined };
-    if (isFenced(record)) {
-      const isOwn = (await readOwnFences(this.#folder)).includes(fenceText(payload));
-      return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer };
-    }
-    return mayLack ? { ...evidence, holderId: record.writer } : evidence;
+    const facts = { payload, record, isCopy, mayLackCommits: mayLack, isOverruled: false };
+    const evidence = { ...facts, holderId: undefined, rivalId: undefined };
+    if (!isFenced(record)) return mayLack ? { ...evidence, holderId: record.writer } : evidence;
+
+    const wasOverruled = await isOverruled(this.#place, payload);
+    const isOwn = !wasOverruled && (await readOwnFences(this.#folder)).includes(fenceText(payload));
+    return isOwn ? evidence : { ...evidence, mayLackCommits: true, rivalId: record.writer, isOverruled: wasOverruled };
   }
 
   /** Returns a member's token, which changes every 10 s while that member runs. It is empty if the member has written none. */
@@ -122,15 +125,24 @@ export async function readToken(place: WitnessPlace): Promise<string> {
   return new TextDecoder().decode(stored?.bytes);
 }
 
-/** Tells the recovered cluster that owns `fence` that the old members go on in spite of it. Rejects if the store fails. */
-export async function announceOverruling(place: WitnessPlace, fence: Uint8Array): Promise<void> {
+/** Returns whether the old members go on in spite of `fence`. Rejects if the store fails. */
+export async function isOverruled(place: WitnessPlace, fence: Uint8Array): Promise<boolean> {
+  const stored = await place.store.read(objectName(place, "overruled"));
+  return stored !== undefined && equalBytes(stored.bytes, fence);
+}
+
+/**
+ * Tells the recovered cluster that owns `fence` that the old members go on in spite of it. Returns false if the record has a later
+ * fence by now, or if another member was first. Rejects if the store fails.
+ */
+export async function announceOverruling(place: WitnessPlace, fence: Uint8Array): Promise<boolean> {
   const { store } = place;
   const name = objectName(place, "overruled");
 
+  // Read the version before the record, so that a delayed write cannot undo the overruling of a later fence.
   const stored = await store.read(name);
-  if (stored !== undefined && equalBytes(stored.bytes, fence)) return;
-  if (!(await store.swap(name, { expected: stored?.version, bytes: fence })))
-    throw new WitnessError("contended", `${store.url} rejected the write of ${name}`);
+  if (!equalBytes(await new WitnessRecord(place).read(), fence)) return false;
+  return await store.swap(name, { expected: stored?.version, bytes: fence });
 }
 
 /** Returns the name of the member whose quorum recovery has written a fence, for the messages of `member`. */

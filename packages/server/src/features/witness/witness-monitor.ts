@@ -5,7 +5,6 @@
  */
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../../lib/assert.ts";
-import { equalBytes } from "../../lib/bytes.ts";
 import { type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
@@ -13,7 +12,7 @@ import { checkedStep } from "./checked-step.ts";
 import { FenceMemory } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
-import { announceOverruling, survivorName } from "./witness-fence.ts";
+import { survivorName } from "./witness-fence.ts";
 import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
@@ -121,13 +120,6 @@ export class WitnessMonitor {
   /** Reads the record and the member's token: see `WitnessClient.inspect`. */
   async inspect(): ReturnType<WitnessClient["inspect"]> {
     return (await this.#connect()).client.inspect();
-  }
-
-  /** Records in the store that the cluster goes on in spite of `fence`. Rejects if the record has a later fence by now. */
-  async announceOverruling(fence: Uint8Array): Promise<void> {
-    const { store, client } = await this.#connect();
-    if (!equalBytes((await client.inspect()).payload, fence)) throw new Error("the record no longer has that fence");
-    await announceOverruling(placeOf(this.#member, { store, witnessId: this.setting.id }), fence);
   }
 
   /** Applies a step of the protocol to the record: see `WitnessClient.update`. */

@@ -3,13 +3,14 @@
  * witness at the same URL:
  *
  *   etcd-witness-<ID>/record            the state of the protocol (`witness-record.ts`)
- *   etcd-witness-<ID>/overruled         the fence that the old members have overruled (`witness-fence.ts`)
+ *   etcd-witness-<ID>/overruled         the fence that the old members have overruled (`witness-claim.ts`)
+ *   etcd-witness-<ID>/replaced-<nonce>  the one record that a pending fence with an accepted loss may replace (`witness-claim.ts`)
  *   etcd-witness-<ID>/token-<member>    the token that detects a cloned member (`clone-guard.ts`)
  *   etcd-witness-<ID>/probe-<member>*   the objects on which a member tests the store (`probe-store.ts`)
  */
 
 import type { Random, WitnessStore } from "../../ports/index.ts";
-import { computeClusterId, formatId } from "../../state/membership/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 
 /** A witness, and the member that uses it. */
 export interface WitnessPlace {
@@ -23,14 +24,6 @@ export interface WitnessPlace {
 /** Returns the folder that holds the objects of a witness. */
 export function folderOf(witnessId: bigint): string {
   return `etcd-witness-${formatId(witnessId)}`;
-}
-
-/**
- * Returns the ID of the witness that replaces an overruled one. It is a hash of that one's ID, so that every leader chooses the same,
- * and the recovered cluster can find it.
- */
-export function successorOf(witnessId: bigint): bigint {
-  return computeClusterId([witnessId]) | 1n;
 }
 
 /** Returns the name of an object of the witness. */

@@ -207,7 +207,7 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  /** Stops fencing and watching the old witness that has this folder. Rejects with an `EtcdError`. */
+  /** Stops watching the old witness that has this folder. Rejects with an `EtcdError`. */
   async forget(folder: string): Promise<void> {
     const link = this.#linkForChange();
     const behind = await catchUp(this.#member);

@@ -111,7 +111,7 @@ export class WitnessLink {
     return this.#propose(witnessConfChange({ type: "remove" }));
   }
 
-  /** Changes the witnesses that quorum recoveries have dropped. It needs a majority of the voters, and otherwise times out. */
+  /** Changes the witnesses that quorum recoveries have fenced. It needs a majority of the voters, and otherwise times out. */
   changeOld(change: OldWitnessChange): Promise<Error | undefined> {
     return this.#propose(oldWitnessConfChange(change));
   }

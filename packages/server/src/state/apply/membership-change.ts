@@ -39,7 +39,7 @@ export interface CommittedChange {
   readonly witness?: { readonly change: WitnessChange; readonly index: number };
   /** The new cluster generation, if the entry begins one. */
   readonly generation?: Generation | undefined;
-  /** A change of the witnesses that quorum recoveries have dropped. */
+  /** A change of the witnesses that quorum recoveries have fenced. */
   readonly oldWitness?: OldWitnessChange | undefined;
   /** Whether this is a bootstrap entry of a cluster that stores no members in the v2 tree, as before etcd 2.0. */
   readonly legacy: boolean;

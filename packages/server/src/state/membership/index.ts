@@ -39,7 +39,7 @@ export {
   type OldWitness,
   type OldWitnessChange,
   oldWitnessConfChange,
-  type PendingFence,
+  type PendingClaim,
 } from "./old-witness.ts";
 export { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";
 export { clusterIdOf, decodeMembers, encodeMembers, findSelf, type OwnView } from "./remote-members.ts";

@@ -10,7 +10,12 @@ import { decodeOldWitnessChange, type OldWitness, type OldWitnessChange, oldWitn
 import { decodeWitnessChange } from "./witness-setting.ts";
 
 const pending = { mayBeDrill: true, acceptsLoss: false, voidFences: ["1 0 2"] };
-const witness: OldWitness = { id: 2n ** 64n - 3n, url: "s3://b/ü", survivorId: 2n ** 63n, nonce: 7, pending };
+const witness: OldWitness = {
+  id: 2n ** 64n - 3n,
+  url: "s3://b/ü",
+  owner: { survivorId: 2n ** 63n, nonce: 7 },
+  pending,
+};
 const { id } = witness;
 
 function start() {
@@ -21,8 +26,8 @@ function start() {
 
 test("each change survives its log entry, in which release 1.1 sees only an update of member 0", () => {
   const changes: OldWitnessChange[] = [
-    { type: "add", witness },
-    { type: "fenced", id },
+    { type: "add", witnesses: [witness, { ...witness, id: 5n, owner: undefined, pending: undefined }] },
+    { type: "claimed", id },
     { type: "forget", id },
     { type: "clear" },
   ];
@@ -57,7 +62,7 @@ test("a client's update of member 0 cannot change an old witness", () => {
 test("an old witness is stored under a valid member ID, beside the mark of its removal", () => {
   const { backend, membership, open } = start();
   membership.applyWitness({ type: "set", id, url: witness.url, onlyFirst: false }, 1);
-  membership.applyOldWitness({ type: "add", witness });
+  membership.applyOldWitness({ type: "add", witnesses: [witness] });
   membership.applyWitness({ type: "remove" }, 2);
 
   const reopened = open();
@@ -70,12 +75,12 @@ test("an old witness is stored under a valid member ID, beside the mark of its r
   );
 });
 
-test("a late confirmation of its fence does not bring back a witness that was forgotten", () => {
+test("a late confirmation of its claim does not bring back a witness that was forgotten", () => {
   const { membership, open } = start();
   const other = { ...witness, id: 5n };
-  for (const one of [witness, other]) membership.applyOldWitness({ type: "add", witness: one });
+  membership.applyOldWitness({ type: "add", witnesses: [witness, other] });
   membership.applyOldWitness({ type: "forget", id });
-  for (const one of [witness, other]) membership.applyOldWitness({ type: "fenced", id: one.id });
+  for (const one of [witness, other]) membership.applyOldWitness({ type: "claimed", id: one.id });
   assert.deepEqual(open().oldWitnesses, [{ ...other, pending: undefined }]);
 
   membership.applyOldWitness({ type: "clear" });

@@ -1,6 +1,6 @@
 /**
- * The witnesses that quorum recoveries have dropped (ADR 0033). They are replicated state, so that every member of the recovered
- * cluster can keep them fenced, and stops if they show that another history was chosen.
+ * The witnesses that quorum recoveries have fenced (ADR 0033). Such a witness records which history was chosen. It is replicated state
+ * on both sides, so that every member can defend its cluster's history there, and stops if another was chosen.
  *
  * A change is JSON in an update of member 0, which Go etcd and earlier releases reject without effect. Each old witness is stored in
  * bucket `members_removed`, so those releases treat it as a removed member, and every restore discards it.
@@ -17,26 +17,28 @@ export interface FenceOwner {
   readonly nonce: number;
 }
 
-/** The terms of a fence that the recovery could not write, because the witness was unreachable. */
-export interface PendingFence {
+/** The terms of a claim that the cluster has yet to write to the witness. */
+export interface PendingClaim {
   /** Whether the recovery was `--force-new-cluster` at a new address, which is a drill if the original member turns out to run. */
   readonly mayBeDrill: boolean;
-  /** Whether the fence replaces that of any other recovery. */
+  /** Whether the claim replaces the first fence that the cluster finds, whichever recovery wrote it. */
   readonly acceptsLoss: boolean;
-  /** The fences that it replaces in any case, because the survivor had written or overruled them before. */
+  /** The fences that do not stop the cluster, because one of its members had written or overruled them before. */
   readonly voidFences: readonly string[];
 }
 
-/** A witness that a quorum recovery has dropped. */
-export interface OldWitness extends WitnessSetting, FenceOwner {
-  /** Undefined once the fence is known to be written. */
-  readonly pending?: PendingFence | undefined;
+/** A witness that a quorum recovery has fenced. A cluster claims it with its own fence, or by overruling the one that it has. */
+export interface OldWitness extends WitnessSetting {
+  /** The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead. */
+  readonly owner: FenceOwner | undefined;
+  /** Undefined once the claim is known to be written. */
+  readonly pending: PendingClaim | undefined;
 }
 
-/** A change of the old witnesses. `fenced` ends a pending fence. `clear` forgets all of them, in a drill. */
+/** A change of the old witnesses. `add` also replaces, `claimed` ends a pending claim, and `clear` forgets all of them in a drill. */
 export type OldWitnessChange =
-  | { readonly type: "add"; readonly witness: OldWitness }
-  | { readonly type: "fenced" | "forget"; readonly id: bigint }
+  | { readonly type: "add"; readonly witnesses: readonly OldWitness[] }
+  | { readonly type: "claimed" | "forget"; readonly id: bigint }
   | { readonly type: "clear" };
 
 /** Returns the ID under which an old witness is stored. It is the complement of the witness ID, which has the mark of its removal. */
@@ -48,8 +50,8 @@ export function storageIdOf({ id }: OldWitness): bigint {
 export function changeOldWitnesses(witnesses: readonly OldWitness[], change: OldWitnessChange): readonly OldWitness[] {
   switch (change.type) {
     case "add":
-      return [...witnesses.filter(({ id }) => id !== change.witness.id), change.witness];
-    case "fenced":
+      return [...new Map([...witnesses, ...change.witnesses].map((one) => [one.id, one])).values()];
+    case "claimed":
       return witnesses.map((one) => (one.id === change.id ? { ...one, pending: undefined } : one));
     case "forget":
       return witnesses.filter(({ id }) => id !== change.id);
@@ -74,7 +76,7 @@ export function decodeOldWitness(value: Uint8Array): OldWitness | undefined {
 /** Returns the fields that carry a change in the context of a log entry. */
 export function oldWitnessContext(change: OldWitnessChange): object {
   const { type } = change;
-  if (type === "add") return { oldWitness: { type, ...witnessFields(change.witness) } };
+  if (type === "add") return { oldWitness: { type, witnesses: change.witnesses.map(witnessFields) } };
   return { oldWitness: type === "clear" ? { type } : { type, id: formatId(change.id) } };
 }
 
@@ -86,30 +88,30 @@ export function oldWitnessConfChange(change: OldWitnessChange): Omit<ConfChange,
 /** Decodes the context of an update of member 0. Returns undefined if it holds no change of the old witnesses. */
 export function decodeOldWitnessChange(context: Uint8Array): OldWitnessChange | undefined {
   const fields = fieldsOf(decodeJson(context)["oldWitness"]);
-  const { type } = fields;
+  const { type, witnesses } = fields;
   if (type === "clear") return { type };
-
-  const witness = witnessOf(fields);
-  if (type === "add" && witness !== undefined) return { type, witness };
+  if (type === "add" && Array.isArray(witnesses))
+    return { type, witnesses: witnesses.flatMap((one) => witnessOf(fieldsOf(one)) ?? []) };
 
   const id = parseId(String(fields["id"]));
-  return (type === "fenced" || type === "forget") && id !== undefined ? { type, id } : undefined;
+  return (type === "claimed" || type === "forget") && id !== undefined ? { type, id } : undefined;
 }
 
-function witnessFields({ id, url, survivorId, nonce, pending }: OldWitness): object {
-  return { id: formatId(id), url, survivor: formatId(survivorId), nonce, pending };
+function witnessFields({ id, url, owner, pending }: OldWitness): object {
+  return { id: formatId(id), url, survivor: owner && formatId(owner.survivorId), nonce: owner?.nonce, pending };
 }
 
 function witnessOf(fields: Record<string, unknown>): OldWitness | undefined {
   const { survivor, nonce, pending } = fields;
   const setting = settingOf(fields);
-  const survivorId = parseId(String(survivor));
-  if (setting === undefined || survivorId === undefined || typeof nonce !== "number") return undefined;
+  if (setting === undefined) return undefined;
 
-  return { ...setting, survivorId, nonce, pending: pending === undefined ? undefined : pendingOf(fieldsOf(pending)) };
+  const survivorId = parseId(String(survivor));
+  const owner = survivorId === undefined ? undefined : { survivorId, nonce: Number(nonce) };
+  return { ...setting, owner, pending: pending === undefined ? undefined : pendingOf(fieldsOf(pending)) };
 }
 
-function pendingOf({ mayBeDrill, acceptsLoss, voidFences }: Record<string, unknown>): PendingFence {
+function pendingOf({ mayBeDrill, acceptsLoss, voidFences }: Record<string, unknown>): PendingClaim {
   return {
     mayBeDrill: mayBeDrill === true,
     acceptsLoss: acceptsLoss === true,

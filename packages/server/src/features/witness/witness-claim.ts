@@ -1,0 +1,75 @@
+/**
+ * Checks and writes a cluster's claim to an old witness (ADR 0033). A recovered cluster has the claim while the record holds its
+ * fence, unless the object `overruled` names that fence. Then the cluster of the old members has it.
+ *
+ * Invariants: at most one cluster has the claim to a fenced witness. A claim applies only to the record that was read.
+ */
+import { isFenced } from "@etcd-ts/raft";
+import { equalBytes } from "../../lib/bytes.ts";
+import type { FenceOwner, OldWitness } from "../../state/membership/index.ts";
+import { fenceText } from "./fence-files.ts";
+import { announceOverruling, decodeRecord, isOverruled, isOwnedBy, nextFence } from "./witness-fence.ts";
+import { folderOf, type WitnessPlace } from "./witness-place.ts";
+import { WitnessRecord } from "./witness-record.ts";
+
+/** The state of an old witness to which a cluster does not have the claim. */
+export interface MissingClaim {
+  /**
+   * `open`: the cluster may claim it. `fenced`: the cluster of another recovery has. `overruled`: the old members have, in spite of
+   * this cluster's fence.
+   */
+  readonly kind: "open" | "fenced" | "overruled";
+  /** The payload of the record. */
+  readonly payload: Uint8Array;
+}
+
+/** Returns why a cluster lacks the claim to its old witness, or undefined if it has it. Writes nothing. Rejects if a read fails. */
+export async function checkClaim(
+  place: WitnessPlace,
+  { owner, pending }: OldWitness,
+): Promise<MissingClaim | undefined> {
+  const payload = await new WitnessRecord(place).read();
+  const record = decodeRecord(payload);
+  if (!isFenced(record)) return owner && { kind: "open", payload };
+
+  const wasOverruled = await isOverruled(place, payload);
+  const isVoid = !wasOverruled && pending?.voidFences.includes(fenceText(payload)) === true;
+  if (owner === undefined) return wasOverruled ? undefined : { kind: isVoid ? "open" : "fenced", payload };
+  if (isOwnedBy(record, owner)) return wasOverruled ? { kind: "overruled", payload } : undefined;
+
+  const isAccepted = pending?.acceptsLoss === true && (await isFirstToReplace(place, { owner, payload }));
+  return { kind: isVoid || isAccepted ? "open" : "fenced", payload };
+}
+
+/** Claims an old witness whose record had `payload`. Returns false if the record has changed since. Rejects if the store fails. */
+export async function writeClaim(
+  place: WitnessPlace,
+  { owner, pending }: OldWitness,
+  payload: Uint8Array,
+): Promise<boolean> {
+  if (owner === undefined) return await announceOverruling(place, payload);
+
+  // An accepted loss applies once. Otherwise two recovered clusters could keep replacing each other's fence.
+  if (pending?.acceptsLoss === true)
+    await place.store.swap(replacedName(place, owner), { expected: undefined, bytes: markOf(payload) });
+
+  const fence = nextFence(decodeRecord(payload), { ...owner, mayLack: true });
+  return await new WitnessRecord(place).replace(payload, fence);
+}
+
+/** Returns whether the owner has not begun to replace any record other than `payload`. */
+async function isFirstToReplace(
+  place: WitnessPlace,
+  { owner, payload }: { readonly owner: FenceOwner; readonly payload: Uint8Array },
+): Promise<boolean> {
+  const stored = await place.store.read(replacedName(place, owner));
+  return stored === undefined || equalBytes(stored.bytes, markOf(payload));
+}
+
+function replacedName({ witnessId }: WitnessPlace, { nonce }: FenceOwner): string {
+  return `${folderOf(witnessId)}/replaced-${nonce}`;
+}
+
+function markOf(payload: Uint8Array): Uint8Array {
+  return new TextEncoder().encode(`${fenceText(payload)}\n`);
+}
