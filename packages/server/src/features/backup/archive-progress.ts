@@ -11,6 +11,8 @@ export class ArchiveProgress {
   restorable: ArchivePoint | undefined;
   /** The names of the segments that lead from the newest checkpoint to `restorable`. */
   chain: string[] = [];
+  /** The neighboring segments after the newest checkpoint that have entries in common, as of the last full listing. */
+  overlaps: (readonly [SegmentInfo, SegmentInfo])[] = [];
   /** The heartbeat that caused the last full listing. */
   #listedFor: Heartbeat | undefined;
   /** False until the timeline has been listed once. */
@@ -76,7 +78,10 @@ export class ArchiveProgress {
 
     // A checkpoint can be ahead of the segments, so search from each checkpoint in turn, newest first, until a segment is found.
     for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
-      for await (const segment of this.timeline.segments(index)) found.add(segment);
+      for await (const segment of this.timeline.segments(index)) {
+        found.#noteOverlap(segment);
+        found.add(segment);
+      }
       if (found.tail !== undefined) break;
     }
 
@@ -92,5 +97,11 @@ export class ArchiveProgress {
     if (segment.firstIndex > restorable.index + 1) return;
     this.restorable = segment;
     this.chain.push(segment.name);
+  }
+
+  #noteOverlap(segment: SegmentInfo): void {
+    const { tail, checkpoints } = this;
+    const isRestored = tail !== undefined && tail.index > (checkpoints.at(-1)?.index ?? 0);
+    if (isRestored && segment.firstIndex <= tail.index) this.overlaps.push([tail, segment]);
   }
 }

@@ -1,10 +1,19 @@
 /**
  * Checks in the background that the newest checkpoint and the segments after it can be read. Listings detect deleted objects, and
  * downloading the objects one at a time detects altered ones. Both are throttled, so their cost does not grow with the archive.
+ * Segments that overlap are compared, because two copies of a cluster can both upload before either notices the other.
  */
 
 import { ObjectStoreError } from "../../ports/index.ts";
-import { type CheckpointInfo, checkParts, isArchiveDamage, partName } from "./archive/index.ts";
+import {
+  ArchiveError,
+  type CheckpointInfo,
+  checkParts,
+  fingerprintOf,
+  isArchiveDamage,
+  partName,
+  type SegmentInfo,
+} from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import type { Obstacle } from "./segment-writer.ts";
@@ -22,6 +31,8 @@ export class ChainCheck {
   #base:
     | { readonly checkpoint: CheckpointInfo; partCount: number; next: number; damage: string | undefined }
     | undefined;
+  /** The pairs of overlapping segments that were found to agree. */
+  #compared = new Set<string>();
   #listAtMs = 0;
   #downloadAtMs = 0;
 
@@ -34,6 +45,11 @@ export class ChainCheck {
   get problem(): string | undefined {
     const base = this.#base;
     return base?.checkpoint.name === this.#progress.checkpoints.at(-1)?.name ? base?.damage : undefined;
+  }
+
+  /** Makes the next step list the timeline. Call it when another cluster may have written to it. */
+  listSoon(): void {
+    this.#listAtMs = 0;
   }
 
   /**
@@ -56,6 +72,7 @@ export class ChainCheck {
     try {
       if (isNew || nowMs >= this.#listAtMs) {
         base.partCount = await this.#checkManifests(checkpoint);
+        await this.#checkOverlaps();
         this.#listAtMs = nowMs + (3 + progress.chain.length / namesPerList) * intervalsPerList * options.intervalMs;
       } else if (base.damage === undefined && nowMs >= this.#downloadAtMs) {
         const { length } = await progress.timeline.store.get(this.#nameAt(base, base.next));
@@ -91,8 +108,27 @@ export class ChainCheck {
     return partCount;
   }
 
+  /** Throws an `ArchiveError` if two segments have different entries at one index. A restore could then follow the wrong one. */
+  async #checkOverlaps(): Promise<void> {
+    const { timeline, overlaps } = this.#progress;
+
+    for (const [left, right] of overlaps.filter((pair) => !this.#compared.has(keyOf(pair)))) {
+      const [first, second] = [await timeline.read(left), await timeline.read(right)];
+      const differs = second.entries.some((entry) => {
+        const other = first.entries[entry.index - left.firstIndex];
+        return other !== undefined && fingerprintOf(other) !== fingerprintOf(entry);
+      });
+      if (differs) throw new ArchiveError(`objects ${left.name} and ${right.name} belong to different histories`);
+    }
+    this.#compared = new Set(overlaps.map(keyOf));
+  }
+
   #nameAt({ checkpoint, partCount }: { checkpoint: CheckpointInfo; partCount: number }, position: number): string {
     if (position < partCount) return partName(checkpoint.name, position);
     return this.#progress.chain[position - partCount] ?? checkpoint.name;
   }
+}
+
+function keyOf([left, right]: readonly [SegmentInfo, SegmentInfo]): string {
+  return `${left.name} ${right.name}`;
 }

@@ -153,7 +153,10 @@ export class Uploader {
    */
   async keepsTimeline(): Promise<boolean> {
     const { heartbeats, ownIncarnation } = this.#target;
-    if ((await heartbeats.poll()).length > 0) this.#lineage = { ...this.#lineage, pause: 1, dueMs: 0 };
+    if ((await heartbeats.poll()).length > 0) {
+      this.#lineage = { ...this.#lineage, pause: 1, dueMs: 0 };
+      this.#chain.listSoon();
+    }
     return heartbeats.newest?.incarnation === ownIncarnation;
   }
 

@@ -215,6 +215,27 @@ test("the backup rebuilds its archive after all objects in it are deleted", asyn
   assert.equal((await archive.restore()).state.store.keyCount, 10);
 });
 
+for (const history of ["another", "the same"]) {
+  test(`overlapping segments with ${history} history ${history === "another" ? "cause a" : "need no"} new snapshot`, async () => {
+    const { host, archive, start } = await fixture();
+    const { member, write, settle } = await start();
+    for (let round = 0; round < 3; round++) await write(2).then(settle);
+
+    // Repeat the last segment but one under an earlier name, as the other side of a split would have uploaded it.
+    const { timeline } = (await archive.timelines())[0]!;
+    const segments = [];
+    for await (const segment of timeline.segments(0)) segments.push(segment);
+    const content = await timeline.read(segments.at(-2)!);
+    const entries = content.entries.map((entry) => ({ ...entry, term: entry.term + Number(history === "another") }));
+    await timeline.append({ ...content, entries }, 1);
+
+    const endMs = host.clock.nowMs() + 12_000;
+    await host.until(() => host.clock.nowMs() >= endMs);
+    assert.equal(archive.names(".checkpoint").length, history === "another" ? 2 : 1);
+    assert.equal((await archive.restore()).state.store.currentRevision, member.store.currentRevision);
+  });
+}
+
 test("two clusters with the same ID write separate timelines, and a restore requires choosing one", async () => {
   const first = await fixture();
   const host = new FakeHost();
