@@ -311,11 +311,12 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** If the data directory is quarantined, waits for the operator's decision and carries out that decision. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, join, absoluteDataDir = dataDir } = this.#options;
-    const survey = join && (() => this.#survey({}, join.urls));
+    const { dataDir, join, initialCluster, absoluteDataDir = dataDir } = this.#options;
+    const survey = (urls: readonly string[]) => this.#survey({}, urls);
     const decided = await awaitDecision(this.#ports, {
       dataDir,
-      nextStep: (quarantine) => adviceFor(quarantine, { absoluteDataDir, survey }),
+      nextStep: (quarantine) =>
+        adviceFor(quarantine, { absoluteDataDir, joinUrls: join?.urls, initialCluster, survey }),
       canJoin: join !== undefined,
       waiting: this.waiting,
     });

@@ -1,17 +1,23 @@
 /** Chooses the command that a quarantined member suggests to its operator. */
+import { parseInitialCluster } from "../../state/membership/index.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { type DecisionWait, etcdutlCommand, type Quarantine } from "./quarantine.ts";
 
 /** The causes of a quarantine after which the data may be the best to recover from. */
-const leftBehindCodes: readonly string[] = ["reverted-holder", "generation", "fenced"];
+const leftBehindCodes: readonly string[] = ["reverted-holder", "generation", "fenced", "abandoned"];
 /** The causes after which the data is worth recovering from only if no other member is left. */
 const lastResortCodes: readonly string[] = ["diverged", "reverted"];
+/** The causes for which a witness has the evidence. */
+const witnessCodes: readonly string[] = ["reverted-holder", "fenced", "abandoned"];
 
 /** The server that waits for its operator. */
 export interface AdviceParts {
   readonly absoluteDataDir: string;
-  /** Requests the status of the peers in `--join`; undefined without that flag. */
-  readonly survey: (() => Promise<StatusResponse[]>) | undefined;
+  /** The URLs of `--join`; undefined without that flag. */
+  readonly joinUrls: readonly string[] | undefined;
+  readonly initialCluster: string;
+  /** Requests the status of the peers at `urls`. */
+  survey(urls: readonly string[]): Promise<StatusResponse[]>;
 }
 
 /**
@@ -20,13 +26,21 @@ export interface AdviceParts {
  */
 export async function adviceFor(
   { code, loses }: Quarantine,
-  { absoluteDataDir, survey }: AdviceParts,
+  { absoluteDataDir, joinUrls, initialCluster, survey }: AdviceParts,
 ): ReturnType<DecisionWait["nextStep"]> {
   const rejoin = { command: etcdutlCommand("rejoin", absoluteDataDir), loses };
   const isLastResort = lastResortCodes.includes(code);
-  if (survey === undefined || !(isLastResort || leftBehindCodes.includes(code))) return rejoin;
+  if (!isLastResort && !leftBehindCodes.includes(code)) return rejoin;
 
-  const peers = await survey();
+  // `--initial-cluster` may be outdated, so rely on it only if the dry run would find a running cluster in the witness.
+  if (joinUrls === undefined && !witnessCodes.includes(code)) return rejoin;
+
+  const peers = await survey(joinUrls ?? peerUrlsOf(initialCluster));
   if (peers.some(({ status }) => (isLastResort ? status?.state === "member" : status?.isLeader))) return rejoin;
   return { command: `${etcdutlCommand("recover-quorum", absoluteDataDir)} --dry-run`, loses: "" };
+}
+
+function peerUrlsOf(initialCluster: string): string[] {
+  const parsed = parseInitialCluster(initialCluster);
+  return parsed.ok ? [...parsed.value.values()].flat().map(({ text }) => text) : [];
 }
