@@ -140,6 +140,27 @@ test("--force-new-cluster on an image leaves the witness to a healthy pair in wh
   await site.put(leader, "later");
 });
 
+test("a pending fence does not take the original for stopped because an outage of the store kept it from renewing its token", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const { cutOff } = site.world.storage;
+  const drill = forcedCopy(site, await outdatedImage(site, follower));
+  cutOff.add(drill.host);
+  await site.startAlone(drill);
+
+  // The drill reads the token once. Then the store fails for both, and returns for the drill a moment earlier.
+  cutOff.add(follower.host);
+  cutOff.delete(drill.host);
+  await site.pass(11_000);
+  cutOff.add(drill.host);
+  await site.pass(20_000);
+  cutOff.delete(drill.host);
+  await site.pass(11_000);
+  cutOff.clear();
+
+  await site.logged(/this recovery is a drill/);
+  await site.put(leader, "later");
+});
+
 test("--force-new-cluster on an image leaves the witness to the running cluster if it reaches the witness only after a restart", async () => {
   const { site, leader, follower } = await RecoverySite.start(pair);
   const drill = forcedCopy(site, await outdatedImage(site, follower));

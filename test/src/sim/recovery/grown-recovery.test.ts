@@ -3,9 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatId, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
+import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
-import { allWait, copyOn, grownRecovery, keepData, problemsAt } from "./witness-site.ts";
+import { RecoverySite } from "./recovery-site.ts";
+import { allWait, copyOn, grownRecovery, keepData, pair, partitionedSites, problemsAt } from "./witness-site.ts";
 
 const overruled = /automatic action .*overrule-fence/;
 
@@ -52,7 +54,8 @@ test("doctor does not wait for the next periodic check to find that its cluster 
   cutOff.clear();
   void survivor.member!.doctor.examine();
   await site.pass(500);
-  assert.ok(recovered.every(({ process }) => process?.waiting?.code === "abandoned"));
+  assert.ok(recovered.every(({ member }) => member === undefined));
+  await allWait(site, recovered, "abandoned");
 });
 
 test("each rejoin --keep-data on a majority stops the other side, however often the operator changes sides", async () => {
@@ -198,4 +201,78 @@ test("an old witness that hangs is read less and less often, and doctor says how
   for (let minute = 0; minute < 5; minute++) await site.pass(60_000);
   assert.ok(storage.witnessRequestCount - before <= 8);
   assert.match(await problemsAt(site, survivor), /cannot read the old witness.*etcdctl witness forget etcd-witness-/);
+});
+
+test("old members that have kept their data twice do not follow the second recovery, although the first had accepted their loss", async () => {
+  const { site, leader, majority, recovered } = await abandonedRecovery();
+  const heir = recovered[1]!;
+  await site.put(leader, "kept");
+  await site.recover(heir, { acceptsLoss: true });
+  await site.startAlone(heir);
+  await allWait(site, majority);
+
+  // Let them meet the heir at the address of their former member, before it has read their next overruling.
+  const [survivor] = recovered as [Machine];
+  for (const machine of recovered) machine.stop();
+  heir.host = survivor.host;
+  heir.flags = () => [];
+  site.world.storage.cutOff.add(heir.host);
+  await site.startAlone(heir);
+  site.isolate();
+  await keepData(majority);
+  await allWait(site, majority, "generation");
+});
+
+for (const change of ["set", "remove"]) {
+  for (const moment of ["before", "after"]) {
+    test(`old members that ${change} their witness ${moment} a recovery behind a partition still find its fence`, async () => {
+      const { site, leader, survivor, majority } = await partitionedSites();
+      const { cutOff } = site.world.storage;
+      await site.put(leader, "new");
+      const { witness } = leader.member!;
+      const changeWitness = () => site.finish(change === "set" ? witness.set(witnessUrl) : witness.remove());
+      const record = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}/record`;
+
+      if (moment === "before") await changeWitness();
+      else for (const { host } of majority) cutOff.add(host);
+      await site.recover(survivor, { acceptsLoss: true });
+      await site.startAlone(survivor);
+
+      if (moment === "after") {
+        const restore = site.world.storage.hide(record);
+        cutOff.clear();
+        await changeWitness();
+        restore();
+      }
+      await allWait(site, majority);
+    });
+  }
+}
+
+test("a healthy cluster does not watch a witness that it has replaced", async () => {
+  const { site, leader } = await RecoverySite.start(pair);
+  await site.finish(leader.member!.witness.set(witnessUrl));
+  assert.deepEqual(leader.member!.membership.oldWitnesses, []);
+});
+
+test("followers that have overruled the fence stop the recovered cluster, although their leader cannot read the witness", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  const followers = majority.filter((one) => one !== leader);
+  site.stopAll();
+  site.world.storage.cutOff.add(leader.host);
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  for (const machine of majority) machine.start();
+  await allWait(site, followers);
+
+  // Give the followers a long election timeout, so that the member which has not read the fence leads.
+  for (const machine of followers) {
+    const flags = machine.flags();
+    machine.flags = () => [...flags, "--election-timeout=10000"];
+    machine.stop();
+  }
+  await keepData(followers);
+  for (const machine of followers) machine.start();
+  await allWait(site, [survivor], "abandoned");
+  assert.equal(leader.member?.isLeader, true);
 });

@@ -119,6 +119,7 @@ export class ChainCheck {
         return other !== undefined && fingerprintOf(other) !== fingerprintOf(entry);
       });
       if (differs) throw new ArchiveError(`objects ${left.name} and ${right.name} belong to different histories`);
+      this.#compared.add(keyOf([left, right]));
     }
     this.#compared = new Set(overlaps.map(keyOf));
   }

@@ -46,8 +46,8 @@ export type StoredHistory = Omit<OwnHistory, "raftLog">;
 
 /** The peer guard that compares this member's generations with those of its peers. */
 export class GenerationGuard implements PeerGuard {
-  /** The member whose quorum recovery an operator has overruled on this data directory, if any. */
-  overruledId: bigint | undefined;
+  /** The members whose quorum recoveries an operator has overruled on this data directory. */
+  overruledIds: readonly bigint[] = [];
   /** The member's log; set once its WAL is open. */
   #storage: OpenedLog | undefined;
   /** Set once the member has started. */
@@ -123,7 +123,7 @@ export class GenerationGuard implements PeerGuard {
     // and the data is kept.
     if (history === undefined) return true;
 
-    const verdict = judgeRemoval(history, lineage, this.overruledId);
+    const verdict = judgeRemoval(history, lineage, this.overruledIds);
     if (verdict.action === "wait") this.#quarantine(leftBehind(verdict.reason));
     return verdict.action === "leave";
   }
@@ -144,7 +144,7 @@ export class GenerationGuard implements PeerGuard {
     const logOnly = { raftLog: this.#storage.raftLog, appliedIndex: 0, membership: { generations: [] } };
     const history = stored ? { ...logOnly, ...stored } : ((await readSurvivor(ports, options))?.history ?? logOnly);
 
-    const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation, this.overruledId));
+    const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation, this.overruledIds));
     for (const verdict of verdicts)
       if (verdict.action === "wait") throw new QuarantineError(leftBehind(verdict.reason));
     return removers.find((_, at) => verdicts[at]!.action === "leave");

@@ -30,7 +30,7 @@ import type {
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
 import { findSupersessions, firstInForce } from "../recovery/index.ts";
-import { overruleFence, readOverruledSurvivor } from "../witness/index.ts";
+import { overruleFence, readOverruledSurvivors } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
@@ -128,7 +128,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       const onStoreOpened = this.#loaded.bind(this);
       const storedSamples = await readTermSamples(ports.disk, options);
       const memberDir = memberPaths(options).member;
-      this.#generation.overruledId = await readOverruledSurvivor({ disk: ports.disk, memberDir });
+      this.#generation.overruledIds = await readOverruledSurvivors({ disk: ports.disk, memberDir });
 
       const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>

@@ -17,8 +17,10 @@ import { firstInForce, oldWitnessReadMsMax, supersessionsBy } from "./supersessi
 const checkIntervalMs = 10_000;
 /** The delay before a check that continues the work of the previous one. */
 const followUpMs = 1_000;
-/** The longest interval between checks of a store that hangs. Each call to a hung mount can block a thread for good. */
+/** The longest interval between checks of a folder that hangs. Each call to a hung mount can block a thread for good. */
 const hungIntervalMsMax = 300_000;
+/** How long a witness that showed the cluster's claim may be unreadable before `doctor` warns. */
+const outageMsMax = 120_000;
 
 /** One member's watch of one old witness. */
 export class OldWitnessWatch {
@@ -33,7 +35,9 @@ export class OldWitnessWatch {
   #needsLeader = false;
   /** Why the last check has failed; empty if it has not. */
   #error = "";
-  /** Number of consecutive checks that have failed slowly. */
+  /** When the current series of failed checks began. */
+  #failingSinceMs = Number.POSITIVE_INFINITY;
+  /** Number of consecutive checks that have hung on a folder. */
   #hangCount = 0;
   /** Why this watch has stopped the member; empty if it has not. */
   #stopCause = "";
@@ -50,7 +54,9 @@ export class OldWitnessWatch {
   /** The problem that the last check has left, if any. A missing quorum is not among them, because `doctor` reports that itself. */
   get problem(): doctorpb.Problem | undefined {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
-    if (this.#needsLeader || (this.#hasClaim && this.#hangCount === 0)) return undefined;
+
+    const hasLongOutage = this.#ports.clock.nowMs() >= this.#failingSinceMs + outageMsMax;
+    if (this.#needsLeader || (this.#hasClaim && !hasLongOutage)) return undefined;
 
     const { id, url } = this.#witness;
     const message =
@@ -88,9 +94,9 @@ export class OldWitnessWatch {
     return lifetime.isOver || !membership.oldWitnesses.includes(this.#witness);
   }
 
-  /** Runs one check, logs a new failure, and schedules the next check. */
+  /** Runs one check, and schedules the next. */
   async #run(): Promise<void> {
-    const { clock, log } = this.#ports;
+    const { clock } = this.#ports;
     const { clusterId, memberId } = this.#member;
     const { id: witnessId, url } = this.#witness;
 
@@ -99,21 +105,29 @@ export class OldWitnessWatch {
     const address = { witnessId, url, clusterId, memberId };
     const outcome = await withPlace(this.#ports, address, (place) => this.#enforce(place));
 
-    const error = outcome instanceof Error ? outcome.message : "";
-    if (error !== "" && this.#error === "" && !this.#isOver)
-      log.warn(`${this.#risk}; will retry`, { url, folder: folderOf(witnessId), error });
-    this.#error = error;
+    if (outcome instanceof Error) return this.#noteFailure(outcome, startedMs);
 
-    const hasHung = error !== "" && clock.nowMs() - startedMs >= oldWitnessReadMsMax;
-    this.#hangCount = hasHung ? this.#hangCount + 1 : 0;
-    this.#dueMs = clock.nowMs() + (outcome instanceof Error ? this.#retryMs() : outcome);
+    this.#error = "";
+    this.#failingSinceMs = Number.POSITIVE_INFINITY;
+    this.#hangCount = 0;
+    this.#dueMs = clock.nowMs() + outcome;
   }
 
-  /** Returns the delay after a failed check. It grows while the store hangs, unless a claim has yet to be written. */
-  #retryMs(): number {
-    return this.#hasClaim
-      ? Math.min(hungIntervalMsMax, checkIntervalMs * Math.max(1, this.#hangCount))
-      : checkIntervalMs;
+  /** Logs the first failure of a series, and schedules the next check. The delay grows while a folder hangs, unless a claim is due. */
+  #noteFailure({ message }: Error, startedMs: number): void {
+    const { clock, log } = this.#ports;
+    const { id, url } = this.#witness;
+    if (this.#error === "" && !this.#isOver)
+      log.warn(`${this.#risk}; will retry`, { url, folder: folderOf(id), error: message });
+
+    this.#error = message;
+    this.#failingSinceMs = Math.min(this.#failingSinceMs, startedMs);
+    // The original cannot renew its token during an outage of the store.
+    this.#original = undefined;
+
+    const hasHung = url.startsWith("file:") && clock.nowMs() - startedMs >= oldWitnessReadMsMax;
+    this.#hangCount = hasHung && this.#hasClaim ? this.#hangCount + 1 : 0;
+    this.#dueMs = clock.nowMs() + Math.min(hungIntervalMsMax, checkIntervalMs * Math.max(1, this.#hangCount));
   }
 
   /** Reads the witness and acts on it. Resolves with the delay before the next check. */

@@ -48,10 +48,9 @@ export function readOverruledFences({ disk, memberDir }: MemberFolder): Promise<
   return readLines(disk, `${memberDir}/witness-fence-overruled`);
 }
 
-/** Returns the ID of the member whose recovery wrote the last fence that an operator has overruled, if there is one. */
-export async function readOverruledSurvivor(folder: MemberFolder): Promise<bigint | undefined> {
-  const text = (await readOverruledFences(folder)).at(-1);
-  return text === undefined ? undefined : decodeWitnessRecord(payloadOf(text))?.writer;
+/** Returns the IDs of the members whose recoveries wrote the fences that an operator has overruled. */
+export async function readOverruledSurvivors(folder: MemberFolder): Promise<bigint[]> {
+  return (await readOverruledFences(folder)).flatMap((text) => decodeWitnessRecord(payloadOf(text))?.writer ?? []);
 }
 
 /** Returns the texts of the fences that do not stop a data directory: its own, and those that an operator has overruled. */

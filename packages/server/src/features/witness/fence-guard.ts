@@ -45,7 +45,7 @@ export class FenceGuard {
   /** When this member stops, unless it has a leader by then. */
   #stopsAtMs = Number.POSITIVE_INFINITY;
   #isCatchingUp = false;
-  #replacesAtMs = Number.NEGATIVE_INFINITY;
+  #overrulesAtMs = Number.NEGATIVE_INFINITY;
   /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
   #nextId: bigint | undefined;
 
@@ -70,13 +70,27 @@ export class FenceGuard {
     if (hasLeader || 2 * (connectedVoters(member).length + 1) > member.membership.voters.length) this.#quorumMs = nowMs;
 
     const { fence } = monitor;
-    if (fence?.isVoid === true && member.isLeader && nowMs >= this.#replacesAtMs)
-      void this.#replace(monitor.setting, fence.payload);
+    if (fence?.isVoid === true && hasLeader && nowMs >= this.#overrulesAtMs) void this.#overrule(monitor);
 
     if (this.#fence() === undefined) this.#stopsAtMs = Number.POSITIVE_INFINITY;
     else if (member.isLeader) this.#stop();
     else if (hasLeader) void this.#stopOnceCaughtUp();
     else this.#stopWithMajority(nowMs);
+  }
+
+  /**
+   * Prepares an operator's change of the witness. The cluster keeps watching the current one if it may be fenced already, or if a voter
+   * may miss the change and fence it later. Rejects if that cannot be recorded.
+   */
+  async beforeChange(): Promise<void> {
+    const member = this.#member;
+    const monitor = this.#parts.monitor();
+    if (monitor === undefined) return;
+
+    const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
+    const isInDoubt =
+      !monitor.isAccessible || monitor.fence !== undefined || connectedVoters(member).length < others.length;
+    if (isInDoubt) await this.#recordAsOld(monitor);
   }
 
   /** Catches up before it stops a follower, because the leader may have overruled the fence and replaced the witness. */
@@ -116,36 +130,44 @@ export class FenceGuard {
   }
 
   /**
-   * Records the fenced witness as an old one, and sets a new witness in the same store. The fenced one grants no vote, and would stop
-   * every member that joins.
+   * Records the fenced witness as an old one. Followers do that too, because the leader may be unable to read the fence. A leader then
+   * sets a new witness in the same store: the fenced one grants no vote, and would stop every member that joins.
    */
-  async #replace(setting: WitnessSetting, fence: Uint8Array): Promise<void> {
+  async #overrule(monitor: WitnessMonitor): Promise<void> {
     const member = this.#member;
-    this.#replacesAtMs = Number.POSITIVE_INFINITY;
+    const { setting } = monitor;
+    const { isLeader } = member;
+    this.#overrulesAtMs = Number.POSITIVE_INFINITY;
     if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
-    const next = { id: this.#nextId, url: setting.url };
 
     let error: Error | undefined;
     try {
-      await this.#recordAsOld(setting, fence);
-      await this.#parts.replace(setting.id, next);
+      await this.#recordAsOld(monitor);
+      if (isLeader) await this.#parts.replace(setting.id, { id: this.#nextId, url: setting.url });
     } catch (failure) {
       error = failure as Error;
     }
 
     // Never retry an unsafe store, because a store with a race condition would eventually pass the probe.
     if (!(error instanceof WitnessError && error.failure === "unsafe"))
-      this.#replacesAtMs = member.ports.clock.nowMs() + replaceRetryMs;
-    if (!member.lifetime.isOver)
+      this.#overrulesAtMs = member.ports.clock.nowMs() + (isLeader ? replaceRetryMs : member.options.electionMs);
+    if (isLeader && !member.lifetime.isOver)
       recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
   }
 
-  /** Makes all members watch the fenced witness, in which they then tell the recovered cluster to stop. This needs no store. */
-  async #recordAsOld({ id, url }: WitnessSetting, fence: Uint8Array): Promise<void> {
-    const { membership, cluster } = this.#member;
-    if (membership.oldWitnesses.some((old) => old.id === id && old.owner === undefined)) return;
+  /** Makes all members watch the current witness as an old one, and announce there that a void fence is overruled. This needs no store. */
+  async #recordAsOld({ setting: { id, url }, fence }: WitnessMonitor): Promise<void> {
+    const member = this.#member;
+    const { membership, cluster } = member;
+    const isSettled = () =>
+      membership.witness?.id !== id || membership.oldWitnesses.some((old) => old.id === id && old.owner === undefined);
 
-    const pending = { mayBeDrill: false, acceptsLoss: false, voidFences: [fenceText(fence)] };
+    const behind = isSettled() ? undefined : await catchUp(member);
+    if (behind !== undefined) throw behind;
+    if (isSettled()) return;
+
+    const voidFences = fence?.isVoid === true ? [fenceText(fence.payload)] : undefined;
+    const pending = voidFences && { mayBeDrill: false, acceptsLoss: false, voidFences };
     const failure = await cluster.witness?.changeOld({
       type: "add",
       witnesses: [{ id, url, owner: undefined, pending }],

@@ -1,4 +1,10 @@
-export { fenceText, overruleFence, readOverruledFences, readOverruledSurvivor, readVoidFences } from "./fence-files.ts";
+export {
+  fenceText,
+  overruleFence,
+  readOverruledFences,
+  readOverruledSurvivors,
+  readVoidFences,
+} from "./fence-files.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { checkClaim, type MissingClaim, writeClaim } from "./witness-claim.ts";

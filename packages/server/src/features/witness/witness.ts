@@ -203,7 +203,10 @@ export class Witness implements Service {
 
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
   async remove(): Promise<void> {
-    const failure = await this.#linkForChange().remove();
+    const link = this.#linkForChange();
+    await this.#fenceGuard.beforeChange();
+
+    const failure = await link.remove();
     if (failure !== undefined) throw failure;
   }
 
@@ -238,6 +241,8 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
+    if (!onlyFirst) await this.#fenceGuard.beforeChange();
+
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;
   }

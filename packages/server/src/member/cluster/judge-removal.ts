@@ -45,9 +45,13 @@ const housekeeping: ReadonlySet<string | undefined> = new Set([
 
 /**
  * Decides how to react to a peer's report that this member was removed. A peer that sends no lineage (its list of generations) is
- * trusted. `overruledId` is the member whose recovery an operator has overruled here, which revokes that recovery's accepted loss.
+ * trusted. `overruledIds` are the members whose recoveries an operator has overruled here, which revokes an accepted loss.
  */
-export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined, overruledId?: bigint): RemovalVerdict {
+export function judgeRemoval(
+  own: OwnHistory,
+  peerLineage: string | undefined,
+  overruledIds: readonly bigint[] = [],
+): RemovalVerdict {
   const theirs = parseLineage(peerLineage);
   if (theirs === undefined) return { action: "leave" };
 
@@ -63,7 +67,8 @@ export function judgeRemoval(own: OwnHistory, peerLineage: string | undefined, o
   if (relation === "rival")
     return { action: "wait", reason: `${recovery}, and another began this member's, ${generationName(ours)}` };
 
-  const isLossAccepted = first.loss === "accepted" && (overruledId === undefined || first.survivorId !== overruledId);
+  const isLossAccepted =
+    first.loss === "accepted" && !missed.some(({ survivorId }) => overruledIds.includes(survivorId));
   if (isLossAccepted || !hasWritesBeyond(own, first)) return { action: "leave" };
   return { action: "wait", reason: `${recovery}, and this member has client writes that it lacks` };
 }

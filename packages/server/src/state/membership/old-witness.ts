@@ -27,7 +27,7 @@ export interface PendingClaim {
   readonly voidFences: readonly string[];
 }
 
-/** A witness that a quorum recovery has fenced. A cluster claims it with its own fence, or by overruling the one that it has. */
+/** A witness that a quorum recovery has fenced, or may have. A cluster claims it with its own fence, or by overruling the one that it has. */
 export interface OldWitness extends WitnessSetting {
   /** The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead. */
   readonly owner: FenceOwner | undefined;
