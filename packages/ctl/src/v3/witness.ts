@@ -72,7 +72,9 @@ A majority of the members must be running.`,
   argumentCount: 1,
   async run(session) {
     await session.call(services.Witness.Forget, { folder: session.args[0]! });
-    session.show({ simple: () => ["Old witness forgotten\n"], json: () => "{}" });
+    const text =
+      "Old witness forgotten. Keep all members with another history stopped: they could now serve beside this cluster.\n";
+    session.show({ simple: () => [text], json: () => "{}" });
   },
 };
 

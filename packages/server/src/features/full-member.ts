@@ -20,7 +20,7 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
-import { OldWitnesses } from "./recovery/index.ts";
+import { noticeCancellation, OldWitnesses } from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
 import { Witness, type WitnessOptions } from "./witness/index.ts";
 
@@ -85,8 +85,10 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
 
   const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
+  const cancellation = noticeCancellation(member);
   const doctor = new Doctor(member, ports.peerClient);
   doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
+  doctor.addFacts(() => ({ problems: cancellation() }));
   doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
   doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));

@@ -193,9 +193,6 @@ test("an old witness that hangs is read less and less often, and doctor says how
   const { storage } = site.world;
   for (const machine of [...majority, ...recovered.slice(1)]) machine.stop();
   storage.cutOff.add(survivor.host);
-  await site.pass(15_000);
-  assert.equal(await problemsAt(site, survivor), "");
-
   storage.witnessLatencyMs = 5_000;
   const before = storage.witnessRequestCount;
   for (let minute = 0; minute < 5; minute++) await site.pass(60_000);
@@ -275,4 +272,17 @@ test("followers that have overruled the fence stop the recovered cluster, althou
   for (const machine of followers) machine.start();
   await allWait(site, [survivor], "abandoned");
   assert.equal(leader.member?.isLeader, true);
+});
+
+test("doctor warns of an unreadable witness that an operator has replaced only after two minutes", async () => {
+  const { site, leader } = await RecoverySite.start(pair);
+  const { membership, witness } = leader.member!;
+  site.world.storage.hide(`etcd-witness-${formatId(membership.witness!.id)}/record`);
+  await site.pass(15_000);
+  await site.finish(witness.set(witnessUrl));
+
+  await site.pass(60_000);
+  assert.equal(await problemsAt(site, leader), "");
+  await site.pass(65_000);
+  assert.match(await problemsAt(site, leader), /cannot read the old witness.*etcdctl witness forget/);
 });

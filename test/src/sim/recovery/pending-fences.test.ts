@@ -60,14 +60,14 @@ test("the other members write the pending fence after the survivor has been repl
   site.world.storage.heal();
   await allWait(site, majority);
 
-  // The cluster has recorded the fence, so a later outage of the old witness is no problem, even after a restart.
+  // The cluster has recorded the fence, so a later outage only keeps it from reading the old witness, even after a restart.
   await site.pass(15_000);
   for (const machine of recovered.slice(1)) {
     site.world.storage.cutOff.add(machine.host);
     machine.crash();
   }
   await site.put(heir, "later");
-  assert.equal(await problemsAt(site, heir), "");
+  assert.match(await problemsAt(site, heir), /^cannot read the old witness/);
 });
 
 test("the command that doctor names for a lost witness ends the warning on all members", async () => {

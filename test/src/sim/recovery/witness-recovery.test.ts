@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Terminal } from "../operations/terminal.ts";
 import { Volume } from "../operations/volume.ts";
 import { addForceFlag, RecoverySite } from "./recovery-site.ts";
-import { degradedPair, outdatedImage, pair } from "./witness-site.ts";
+import { degradedPair, outdatedImage, pair, problemsAt } from "./witness-site.ts";
 
 for (const way of ["tool", "flag"]) {
   test(`quorum recovery (${way}) keeps the last write of a two-member cluster after a power cut and the loss of the witness`, async () => {
@@ -257,4 +257,21 @@ test("a member left behind by a quorum recovery advises etcdutl rejoin only whil
   await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
   follower.stop();
   await site.until(() => leader.process?.waiting?.command === "etcdutl recover-quorum --data-dir /data --dry-run");
+});
+
+test("a second recovery is canceled while the first writes to the backup, and doctor says so", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ hasBackup: true });
+  site.stopAll();
+  site.isolate(follower);
+  await site.recover(leader);
+  await site.startAlone(leader);
+  await site.pass(5_000);
+
+  assert.equal((await site.recover(follower)).outcome, "scheduled");
+  await site.put(leader, "new");
+  await site.pass(5_000);
+  follower.start();
+  await site.logged(/canceled the quorum recovery.*other members may be serving/);
+  await site.until(() => follower.process?.isListening === true);
+  assert.match(await problemsAt(site, follower), /its start has canceled the quorum recovery/);
 });

@@ -113,7 +113,8 @@ export class ChainCheck {
     const { timeline, overlaps } = this.#progress;
 
     for (const [left, right] of overlaps.filter((pair) => !this.#compared.has(keyOf(pair)))) {
-      const [first, second] = [await timeline.read(left), await timeline.read(right)];
+      const first = await timeline.read(left);
+      const second = await timeline.read(right);
       const differs = second.entries.some((entry) => {
         const other = first.entries[entry.index - left.firstIndex];
         return other !== undefined && fingerprintOf(other) !== fingerprintOf(entry);

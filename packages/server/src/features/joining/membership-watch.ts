@@ -1,7 +1,7 @@
 /**
  * Keeps a running member with `--join` attached to its cluster. It updates the member's peer URLs in the member list when they
  * have changed, and asks the peers in `--join` for their status while the member is a learner, has no leader, or has not confirmed
- * that its URLs are recorded. Otherwise it sends no requests.
+ * that its URLs are recorded. Otherwise it only looks for a recovered cluster at the listed URLs that belong to no member.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -9,9 +9,12 @@ import type { PeerClient, PeerNetwork } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
 import { isCopyOf } from "./move-check.ts";
+import { findRecoveredLeaders } from "./other-history.ts";
 import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
+/** The interval between searches for a recovered cluster. */
+const searchIntervalMs = 15_000;
 
 /** The listed peers, the ways to reach them, and the callback for when they report this member as removed. */
 export interface WatchOptions {
@@ -26,27 +29,46 @@ export interface WatchOptions {
 
 /** Keeps the member attached to its cluster and its peer URLs up to date, until the member stops or learns that it was removed. */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
-  const { clock, log } = member.ports;
+  const { clock } = member.ports;
   const update = new UrlUpdate(member, options);
   let moved: ReadonlyMember[] = [];
   // Add the URLs of moved peers again, because every change of the member list resets the URLs that the network dials.
   member.events.membersChanged.subscribe(() => {
     moved = dialMoved(member, options.network, moved);
   });
+
+  // Search in the background, because the URL of a machine that no longer exists takes long to fail.
+  let searchAtMs = clock.nowMs() + searchIntervalMs;
+  const search = async () => {
+    searchAtMs = Number.POSITIVE_INFINITY;
+    const leaders = await findRecoveredLeaders(member, options);
+    if (!member.lifetime.isOver && !actOnRemoval(member, leaders, options))
+      searchAtMs = clock.nowMs() + searchIntervalMs;
+  };
+
   await waitMs(clock, intervalMs);
   while (!member.lifetime.isOver) {
     const isAdrift = !update.isSettled || !isFollowing(member) || hasMoved(member);
+    if (!isAdrift && clock.nowMs() >= searchAtMs) void search().catch((error: Error) => member.fail(error));
+
     const peers = isAdrift ? await consultPeers(member, options) : [];
-    if (member.lifetime.isOver) return;
-    if (peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation))) {
-      log.warn("a peer reports that this member is not in the cluster");
-      return options.onRemoved();
-    }
+    if (member.lifetime.isOver || actOnRemoval(member, peers, options)) return;
+
     const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
     if (advertised.length > 0) moved = dialMoved(member, options.network, advertised);
     if (isAdrift && member.serving) await update.attempt(peers.find(({ isLeader }) => isLeader));
     await waitMs(clock, intervalMs);
   }
+}
+
+/** Ends the member if one of the peers credibly reports that it was removed. Returns whether one does. */
+function actOnRemoval({ ports }: Member, peers: readonly PeerStatus[], options: WatchOptions): boolean {
+  if (!peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation)))
+    return false;
+
+  ports.log.warn("a peer reports that this member is not in the cluster");
+  options.onRemoved();
+  return true;
 }
 
 /**

@@ -17,6 +17,7 @@ import { readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 import {
   beginRecovery,
+  cancellationAction,
   type ForcedRecovery,
   type ForcedStartPorts,
   markDrill,
@@ -126,7 +127,7 @@ export class QuorumRecovery {
   async cancel(reason: string): Promise<void> {
     const { ports, options, record } = this.#parts;
     ports.log.error("canceled the quorum recovery", { reason });
-    record({ action: "cancel-quorum-recovery", reason });
+    record({ action: cancellationAction, reason });
 
     await removeRequest(ports.disk, options.dataDir);
     this.isRecovering = false;

@@ -86,7 +86,8 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
 
   if (request !== undefined && !acceptsLoss && hasWorsened(request, { plan, backup }))
     return {
-      refusal: "it can now lose more writes than when it was requested: start the other members, or request it again",
+      refusal:
+        "it can now lose more writes than when it was requested, so other members may be serving: reconnect or start them, or request it again",
     };
 
   const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
@@ -107,12 +108,12 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
 
 /** Returns whether a recovery can lose more than the operator was told when it was requested. */
 function hasWorsened(
-  { loss, backupIndex }: RecoveryRequest,
+  { loss, backupIndex, othersEndMs = Number.POSITIVE_INFINITY }: RecoveryRequest,
   { plan, backup }: { readonly plan: RecoveryPlan; readonly backup: BackupFinding | undefined },
 ): boolean {
   if (loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(loss)) return true;
   if (backupIndex === undefined || backup === undefined || backup instanceof Error) return false;
-  return backup.index > Math.max(backupIndex, plan.index);
+  return backup.index > Math.max(backupIndex, plan.index) || backup.othersEndMs > othersEndMs;
 }
 
 /**

@@ -10,6 +10,8 @@ const timeoutMs = 10_000;
 interface BackupEnd extends ArchivePoint {
   /** Another timeline that ends later, such as that of an earlier recovery on another member. */
   readonly laterTimeline?: string | undefined;
+  /** The time of the newest point on the other timelines of the same cluster ID; 0 if there are none. */
+  readonly othersEndMs: number;
 }
 
 /** The newest archived point, or the reason why it is unknown. */
@@ -36,5 +38,8 @@ async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {
 
   const others = (await findTimelines(store)).filter(({ timeline }) => timeline.path !== path);
   const later = others.findLast(({ end }) => end.timeMs > point.timeMs);
-  return { ...point, laterTimeline: later?.timeline.path };
+
+  const clusterFolder = path.slice(0, path.indexOf("/") + 1);
+  const ends = others.flatMap(({ timeline, end }) => (timeline.path.startsWith(clusterFolder) ? end.timeMs : []));
+  return { ...point, laterTimeline: later?.timeline.path, othersEndMs: ends.reduce((a, b) => Math.max(a, b), 0) };
 }

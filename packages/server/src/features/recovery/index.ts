@@ -1,4 +1,5 @@
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
+export { cancellationAction, noticeCancellation } from "./cancellation-notice.ts";
 export { OldWitnesses } from "./old-witnesses.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export {

@@ -19,7 +19,10 @@ const checkIntervalMs = 10_000;
 const followUpMs = 1_000;
 /** The longest interval between checks of a folder that hangs. Each call to a hung mount can block a thread for good. */
 const hungIntervalMsMax = 300_000;
-/** How long a witness that showed the cluster's claim may be unreadable before `doctor` warns. */
+/**
+ * How long an old witness may be unreadable before `doctor` warns, in a cluster that has not fenced it. There it is usually one that an
+ * operator has just replaced because it failed.
+ */
 const outageMsMax = 120_000;
 
 /** One member's watch of one old witness. */
@@ -55,10 +58,10 @@ export class OldWitnessWatch {
   get problem(): doctorpb.Problem | undefined {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
 
-    const hasLongOutage = this.#ports.clock.nowMs() >= this.#failingSinceMs + outageMsMax;
-    if (this.#needsLeader || (this.#hasClaim && !hasLongOutage)) return undefined;
+    const { id, url, owner } = this.#witness;
+    const isUnreadable = this.#ports.clock.nowMs() >= this.#failingSinceMs + (owner === undefined ? outageMsMax : 0);
+    if (this.#needsLeader || (this.#hasClaim && !isUnreadable)) return undefined;
 
-    const { id, url } = this.#witness;
     const message =
       `${this.#risk}${this.#error && ` (${this.#error})`}. Make ${url} reachable. If it is lost for good, make sure that no ` +
       `member with another history can start, and run etcdctl witness forget ${folderOf(id)}`;

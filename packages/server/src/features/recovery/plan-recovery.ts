@@ -67,6 +67,8 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
     `Removes: ${others.join(", ") || "no member"}.`,
     `Loses: ${lossTexts[loss]}`,
   ];
+  if (findings.acceptsLoss && !findings.isDrill && others.length > 0)
+    lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
   if (survivor.isQuarantined)
     lines.push("This member waits for an operator, so its cluster may have gone on with another history.");
   else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)

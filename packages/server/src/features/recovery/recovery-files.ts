@@ -27,6 +27,8 @@ export interface RecoveryRequest {
   readonly isDrill?: boolean;
   /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
   readonly backupIndex?: number | undefined;
+  /** The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is serving. */
+  readonly othersEndMs?: number | undefined;
   /** The witness tokens of the members that were found stopped, if they were watched. */
   readonly stoppedTokens?: Tokens | undefined;
 }
@@ -53,6 +55,7 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     acceptsLoss: fields["acceptsLoss"] === true,
     isDrill: fields["isDrill"] === true,
     backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
+    othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
     stoppedTokens: tokensOf(fields["stoppedTokens"]),
   };
 }

@@ -105,6 +105,7 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
     acceptsLoss,
     isDrill,
     backupIndex: backup instanceof Error ? undefined : backup?.index,
+    othersEndMs: backup instanceof Error ? undefined : backup?.othersEndMs,
     stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
   };
   return { outcome: "planned", plan, lines: plan.lines, request };

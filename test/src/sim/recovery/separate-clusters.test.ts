@@ -1,0 +1,50 @@
+/** Tests that a running cluster finds a recovered one at its `--join` URLs, although the two have no member in common. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatId } from "@etcd-ts/server/testing";
+import { Terminal } from "../operations/terminal.ts";
+import { RecoverySite } from "./recovery-site.ts";
+import { allWait, copyOn } from "./witness-site.ts";
+
+test("two recovered clusters do not both serve once their link is back", async () => {
+  const { site, leader, follower } = await RecoverySite.start();
+  site.stopAll();
+  site.isolate(follower);
+  for (const survivor of [leader, follower]) {
+    await site.recover(survivor);
+    await site.startAlone(survivor);
+  }
+  await site.pass(20_000);
+
+  site.isolate();
+  await site.pass(25_000);
+  assert.ok([leader, follower].some(({ process }) => process?.waiting?.code === "generation"));
+});
+
+test("an old majority that has removed the survivor waits with its writes once the link is back", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  const survivorId = follower.member!.memberId;
+  site.isolate(follower);
+  await site.recover(follower);
+  await site.startAlone(follower);
+  await site.pass(10_000);
+  await site.finish(leader.member!.cluster.changes.remove(survivorId));
+  await site.put(leader, "new");
+
+  site.isolate();
+  await allWait(site, [leader, second], "generation");
+});
+
+test("a drill at an address that is left over in --join does not stop the cluster", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  const removedId = formatId(second.member!.memberId);
+  second.stop();
+  await new Terminal(site.world).etcdctlAt([leader], ["member", "remove", removedId]);
+
+  const drill = copyOn(site, follower.volume.copy());
+  drill.host = second.host;
+  await site.recover(drill, { isDrill: true });
+  await site.startAlone(drill);
+  await site.pass(45_000);
+  await site.put(leader, "later");
+});
