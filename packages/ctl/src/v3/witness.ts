@@ -58,15 +58,19 @@ const removeCommand: Command<Session> = {
   long: "Stops using the witness, without deleting its objects. A majority of the members must be running.",
   argumentCount: 0,
   async run(session) {
-    await session.call(services.Witness.Remove, {});
-    session.show({ simple: () => ["Witness removed\n"], json: () => "{}" });
+    const { oldWitnesses } = await session.call(services.Witness.Remove, {});
+    const hints = oldWitnesses.map(
+      ({ folder }) =>
+        `The cluster still watches ${folder} for a quorum recovery. To end that: etcdctl witness forget ${folder}\n`,
+    );
+    session.show({ simple: () => ["Witness removed\n", ...hints], json: () => "{}" });
   },
 };
 
 const forgetCommand: Command<Session> = {
   use: "forget <folder>",
-  short: "Stops watching an old witness, which a quorum recovery has fenced",
-  long: `Stops watching an old witness, which a quorum recovery has fenced. "witness status" lists the folders.
+  short: "Stops watching an old witness",
+  long: `Stops watching an old witness, which a quorum recovery has fenced or may fence. "witness status" lists the folders.
 Make sure first that no member with the other history can start again: it could then serve beside this cluster.
 A majority of the members must be running.`,
   argumentCount: 1,

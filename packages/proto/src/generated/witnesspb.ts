@@ -259,31 +259,42 @@ export const WitnessRemoveRequest: Codec<WitnessRemoveRequest> = defineMessage<W
 
 /** Message witnesspb.WitnessRemoveResponse. */
 export interface WitnessRemoveResponse {
+  oldWitnesses: OldWitness[];
 }
 
-export function createWitnessRemoveResponse(): WitnessRemoveResponse {
+export function createWitnessRemoveResponse(init: Partial<WitnessRemoveResponse> = {}): WitnessRemoveResponse {
   return {
+    oldWitnesses: init.oldWitnesses ?? [],
   };
 }
 
-export function sizeWitnessRemoveResponse(_message: WitnessRemoveResponse): number {
-  return 0;
+export function sizeWitnessRemoveResponse(message: WitnessRemoveResponse): number {
+  let size = 0;
+  for (const v of message.oldWitnesses) { const n = sizeOldWitness(v); size += 1 + sizeOfVarint32(n) + n; }
+  return size;
 }
 
-export function writeWitnessRemoveResponse(_message: WitnessRemoveResponse, _bytes: Uint8Array, end: number): number {
-  return end;
+export function writeWitnessRemoveResponse(message: WitnessRemoveResponse, bytes: Uint8Array, end: number): number {
+  let p = end;
+  for (let i = message.oldWitnesses.length - 1; i >= 0; i--) { const v = message.oldWitnesses[i]!; const q = p; p = writeOldWitness(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; }
+  return p;
 }
 
 export function readWitnessRemoveResponse(r: Reader, end: number): WitnessRemoveResponse {
+  const oldWitnesses: OldWitness[] = [];
   while (r.pos < end) {
     const tag = readTag(r, end);
-    skipField(r, tag, { end, type: WitnessRemoveResponse });
+    switch (tag) {
+      case 10: oldWitnesses.push(readOldWitness(r, enter(r, end))); leave(r); break;
+      default: skipField(r, tag, { end, type: WitnessRemoveResponse });
+    }
   }
-  return { };
+  return { oldWitnesses, };
 }
 
 /** Codec of witnesspb.WitnessRemoveResponse. */
 export const WitnessRemoveResponse: Codec<WitnessRemoveResponse> = defineMessage<WitnessRemoveResponse>("witnesspb.WitnessRemoveResponse", [
+  { number: 1, protoName: "old_witnesses", localName: "oldWitnesses", goName: "OldWitnesses", type: "message", repeated: true, packed: false, presence: "implicit", message: () => OldWitness },
 ], { create: createWitnessRemoveResponse, size: sizeWitnessRemoveResponse, write: writeWitnessRemoveResponse, read: readWitnessRemoveResponse });
 
 /** Message witnesspb.WitnessForgetRequest. */

@@ -1,10 +1,10 @@
 /** Tests that a recovery drill on a copy leaves the original cluster alone, and that a real recovery on a copy does not. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { backupUrl } from "../operations/shared-storage.ts";
+import { backupUrl, witnessUrl } from "../operations/shared-storage.ts";
 import { dataDir } from "../operations/volume.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { copyOn, degradedPair, forcedCopy, outdatedImage, pair } from "./witness-site.ts";
+import { copyOn, degradedPair, forcedCopy, outdatedImage, pair, partitionedSites } from "./witness-site.ts";
 
 for (const state of ["running", "stopped", "unreachable"]) {
   test(`recover-quorum --drill leaves the witness to a cluster that is ${state}`, async () => {
@@ -171,6 +171,17 @@ test("--force-new-cluster on an image leaves the witness to the running cluster 
   site.world.storage.heal();
   await site.startAlone(drill);
   await site.logged(/this recovery is a drill/);
+  await site.pass(20_000);
+  await site.put(leader, "later");
+});
+
+test("a running cluster is still noticed in a witness that it has replaced while a voter was down", async () => {
+  const { site, leader, survivor } = await partitionedSites();
+  await site.put(leader, "new");
+  await site.finish(leader.member!.witness.set(witnessUrl));
+  assert.match((await site.recover(survivor)).plan!.refusal!, /are running/);
+
+  await site.startAlone(forcedCopy(site, survivor.volume.copy()));
   await site.pass(20_000);
   await site.put(leader, "later");
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { allWait, copyOn } from "./witness-site.ts";
+import { allWait, copyOn, grow } from "./witness-site.ts";
 
 test("two recovered clusters do not both serve once their link is back", async () => {
   const { site, leader, follower } = await RecoverySite.start();
@@ -21,11 +21,11 @@ test("two recovered clusters do not both serve once their link is back", async (
   assert.ok([leader, follower].some(({ process }) => process?.waiting?.code === "generation"));
 });
 
-test("an old majority that has removed the survivor waits with its writes once the link is back", async () => {
+test("an old majority that has removed the survivor waits once the link is back, although the recovery accepted its loss", async () => {
   const { site, leader, follower, second } = await RecoverySite.start();
   const survivorId = follower.member!.memberId;
   site.isolate(follower);
-  await site.recover(follower);
+  await site.recover(follower, { acceptsLoss: true });
   await site.startAlone(follower);
   await site.pass(10_000);
   await site.finish(leader.member!.cluster.changes.remove(survivorId));
@@ -33,6 +33,25 @@ test("an old majority that has removed the survivor waits with its writes once t
 
   site.isolate();
   await allWait(site, [leader, second], "generation");
+});
+
+test("an old majority finds the members that have joined a survivor which is down", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start();
+  site.isolate(follower);
+  await site.recover(follower);
+  await site.startAlone(follower);
+  const recovered = await grow(site, follower);
+  follower.stop();
+
+  for (const machine of [leader, second]) {
+    machine.flags = () => site.world.flagsFor([leader, second, ...recovered]);
+    machine.crash();
+  }
+  await site.put(leader, "new");
+  await site.pass(20_000);
+
+  site.isolate();
+  await site.until(() => [leader, second].some(({ process }) => process?.waiting?.code === "generation"));
 });
 
 test("a drill at an address that is left over in --join does not stop the cluster", async () => {

@@ -7,7 +7,10 @@ export function witnessHandlers(member: V3Member): Handlers<"Witness"> {
   return {
     Status: unary((_request, reply) => void member.witness.status().then((status) => reply(undefined, status), reply)),
     Set: unary(({ url }, reply) => void member.witness.set(url).then(() => reply(undefined, {}), reply)),
-    Remove: unary((_request, reply) => void member.witness.remove().then(() => reply(undefined, {}), reply)),
+    Remove: unary(
+      (_request, reply) =>
+        void member.witness.remove().then(() => reply(undefined, { oldWitnesses: member.witness.oldWitnesses }), reply),
+    ),
     Forget: unary(({ folder }, reply) => void member.witness.forget(folder).then(() => reply(undefined, {}), reply)),
   };
 }

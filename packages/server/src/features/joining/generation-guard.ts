@@ -124,8 +124,13 @@ export class GenerationGuard implements PeerGuard {
     if (history === undefined) return true;
 
     const verdict = judgeRemoval(history, lineage, this.overruledIds);
-    if (verdict.action === "wait") this.#quarantine(leftBehind(verdict.reason));
+    if (verdict.action === "wait") this.waitForChoice(verdict.reason);
     return verdict.action === "leave";
+  }
+
+  /** Stops the running member until an operator has chosen between its history and the one that `evidence` describes. */
+  waitForChoice(evidence: string): void {
+    this.#quarantine(leftBehind(evidence));
   }
 
   /**

@@ -9,7 +9,7 @@ import type { PeerClient, PeerNetwork } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
 import { isCopyOf } from "./move-check.ts";
-import { findRecoveredLeaders } from "./other-history.ts";
+import { findOtherHistory } from "./other-history.ts";
 import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
@@ -21,7 +21,7 @@ export interface WatchOptions {
   readonly urls: readonly string[];
   readonly client: PeerClient;
   readonly network: PeerNetwork;
-  readonly generation: Pick<GenerationGuard, "acceptsRemoval">;
+  readonly generation: Pick<GenerationGuard, "acceptsRemoval" | "waitForChoice">;
   onRemoved(): void;
   /** Called if this member has new peer URLs, and another process with the same member ID is still running. */
   onCopy(evidence: string): void;
@@ -29,7 +29,7 @@ export interface WatchOptions {
 
 /** Keeps the member attached to its cluster and its peer URLs up to date, until the member stops or learns that it was removed. */
 export async function watchMembership(member: Member, options: WatchOptions): Promise<void> {
-  const { clock } = member.ports;
+  const { clock, log } = member.ports;
   const update = new UrlUpdate(member, options);
   let moved: ReadonlyMember[] = [];
   // Add the URLs of moved peers again, because every change of the member list resets the URLs that the network dials.
@@ -41,9 +41,9 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
   let searchAtMs = clock.nowMs() + searchIntervalMs;
   const search = async () => {
     searchAtMs = Number.POSITIVE_INFINITY;
-    const leaders = await findRecoveredLeaders(member, options);
-    if (!member.lifetime.isOver && !actOnRemoval(member, leaders, options))
-      searchAtMs = clock.nowMs() + searchIntervalMs;
+    const evidence = await findOtherHistory(member, options);
+    if (evidence === undefined) searchAtMs = clock.nowMs() + searchIntervalMs;
+    else if (!member.lifetime.isOver) options.generation.waitForChoice(evidence);
   };
 
   await waitMs(clock, intervalMs);
@@ -52,23 +52,17 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
     if (!isAdrift && clock.nowMs() >= searchAtMs) void search().catch((error: Error) => member.fail(error));
 
     const peers = isAdrift ? await consultPeers(member, options) : [];
-    if (member.lifetime.isOver || actOnRemoval(member, peers, options)) return;
+    if (member.lifetime.isOver) return;
+    if (peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation))) {
+      log.warn("a peer reports that this member is not in the cluster");
+      return options.onRemoved();
+    }
 
     const advertised = peers.flatMap(({ self }) => (self ? memberOf(self) : []));
     if (advertised.length > 0) moved = dialMoved(member, options.network, advertised);
     if (isAdrift && member.serving) await update.attempt(peers.find(({ isLeader }) => isLeader));
     await waitMs(clock, intervalMs);
   }
-}
-
-/** Ends the member if one of the peers credibly reports that it was removed. Returns whether one does. */
-function actOnRemoval({ ports }: Member, peers: readonly PeerStatus[], options: WatchOptions): boolean {
-  if (!peers.some((peer) => peer.isRequesterRemoved && options.generation.acceptsRemoval(peer.generation)))
-    return false;
-
-  ports.log.warn("a peer reports that this member is not in the cluster");
-  options.onRemoved();
-  return true;
 }
 
 /**

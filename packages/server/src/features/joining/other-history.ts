@@ -4,24 +4,33 @@
  */
 import type { Member } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
-import { formatId, generationsBeyond, parseLineage } from "../../state/membership/index.ts";
-import { type PeerStatus, surveyPeers } from "./protocol.ts";
+import {
+  addressHash,
+  formatId,
+  generationName,
+  generationsBeyond,
+  parseLineage,
+} from "../../state/membership/index.ts";
+import { surveyPeers } from "./protocol.ts";
 
-/** Asks the URLs that belong to no member, and returns the statuses of the leaders there whose recovery this cluster has missed. */
-export async function findRecoveredLeaders(
-  { membership, memberId, clusterId }: Member,
+/** Asks the URLs that belong to no member. Returns the evidence if a leader there descends from a recovery that this cluster has missed. */
+export async function findOtherHistory(
+  { membership, clusterId }: Member,
   { urls, client }: { readonly urls: readonly string[]; readonly client: PeerClient },
-): Promise<PeerStatus[]> {
+): Promise<string | undefined> {
   const outside = urls.filter((url) => !membership.members.some(({ peerUrls }) => peerUrls.includes(url)));
-  if (outside.length === 0) return [];
+  if (outside.length === 0) return undefined;
 
-  const requester = { id: formatId(memberId), clusterId: formatId(clusterId) };
-  const responses = await surveyPeers(client, { urls: outside, requester });
-  return responses.flatMap(({ status }) => {
-    if (status?.isLeader !== true || status.clusterId !== requester.clusterId) return [];
+  for (const { url, status } of await surveyPeers(client, { urls: outside, requester: {} })) {
+    if (status?.isLeader !== true || status.clusterId !== formatId(clusterId)) continue;
 
-    // A survivor that is still a member here is met through Raft. At another address it is a drill, which must stop nothing.
     const [missed] = generationsBeyond(parseLineage(status.generation) ?? [], membership.generations);
-    return missed !== undefined && membership.member(missed.survivorId) === undefined ? status : [];
-  });
+    if (missed === undefined) continue;
+
+    // A recovery on a copy of a current member, at another address, is a drill.
+    const original = membership.member(missed.survivorId);
+    if (original !== undefined && addressHash(original.peerUrls) !== missed.survivorAddress) continue;
+    return `a quorum recovery began generation ${generationName([missed])} at commit index ${missed.commit}, and ${url} leads it beside this cluster`;
+  }
+  return undefined;
 }

@@ -9,7 +9,7 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import { checkClaim, folderOf, readToken, type WitnessPlace, writeClaim } from "../witness/index.ts";
+import { checkClaim, folderOf, readToken, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
 import { signOfLifeMs, type WitnessPorts, withPlace } from "./consult-witness.ts";
 import { firstInForce, oldWitnessReadMsMax, supersessionsBy } from "./supersession.ts";
 
@@ -142,6 +142,10 @@ export class OldWitnessWatch {
     this.#hasClaim = missing === undefined;
     if (missing === undefined) {
       if (witness.pending !== undefined) await this.#record("claimed");
+
+      // While it is still the current witness, the token belongs to that one's checks.
+      const isReplaced = witness.owner === undefined && member.membership.witness?.id !== witness.id;
+      if (isReplaced && !this.#isOver) await showSignOfLife(place);
       return checkIntervalMs;
     }
 

@@ -6,10 +6,10 @@
  */
 import { isFenced } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
-import type { FenceOwner, OldWitness } from "../../state/membership/index.ts";
+import { type FenceOwner, formatId, type OldWitness } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { announceOverruling, decodeRecord, isOverruled, isOwnedBy, nextFence } from "./witness-fence.ts";
-import { folderOf, type WitnessPlace } from "./witness-place.ts";
+import { folderOf, objectName, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
 /** The state of an old witness to which a cluster does not have the claim. */
@@ -55,6 +55,19 @@ export async function writeClaim(
 
   const fence = nextFence(decodeRecord(payload), { ...owner, mayLack: true });
   return await new WitnessRecord(place).replace(payload, fence);
+}
+
+/**
+ * Replaces the member's token in an old witness that has no fence. A recovery on data from before the change of the witness then sees
+ * that this cluster is running, instead of fencing it unawares. Rejects if the store fails.
+ */
+export async function showSignOfLife(place: WitnessPlace): Promise<void> {
+  if (isFenced(decodeRecord(await new WitnessRecord(place).read()))) return;
+
+  const name = objectName(place, "token");
+  const stored = await place.store.read(name);
+  const bytes = new TextEncoder().encode(formatId(place.random.uint64()));
+  await place.store.swap(name, { expected: stored?.version, bytes });
 }
 
 /** Returns whether the owner has not begun to replace any record other than `payload`. */

@@ -108,6 +108,11 @@ export class Witness implements Service {
     return link.setting !== undefined || (this.#bootstrap !== undefined && !link.wasEverSet);
   }
 
+  /** The former witnesses that the cluster still watches. */
+  get oldWitnesses(): witnesspb.OldWitness[] {
+    return this.#member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
+  }
+
   /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
   async whyNotReady(): Promise<string | undefined> {
     return this.isInUse ? await this.#readiness.whyNotReady(this.#follow()) : undefined;
@@ -176,7 +181,7 @@ export class Witness implements Service {
     const reports = await Promise.all(
       voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) })),
     );
-    const oldWitnesses = member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
+    const { oldWitnesses } = this;
     if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "", oldWitnesses };
     const { state, problems } = assessWitness(formatId(setting.id), reports);
     const isIncapable = member.membership.members.some(({ id }) => {
