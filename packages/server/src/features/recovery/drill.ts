@@ -3,6 +3,7 @@
  * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
 import type { Disk } from "../../ports/index.ts";
+import { tokenPathIn } from "../witness/index.ts";
 import type { WitnessActivity } from "./consult-witness.ts";
 
 /**
@@ -15,6 +16,6 @@ export function looksLikeDrill({ mayBeServing, isCopy, holderId }: WitnessActivi
 
 /** Durably removes the token that ties a copy to its original's witness. */
 export async function detachFromWitness(disk: Disk, memberDir: string): Promise<void> {
-  await disk.remove(`${memberDir}/witness-token`);
+  await disk.remove(tokenPathIn(memberDir));
   await disk.syncDirectory(memberDir);
 }

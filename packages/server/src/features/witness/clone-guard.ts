@@ -21,6 +21,11 @@ interface Tokens {
  */
 const roundsMax = 4;
 
+/** Returns the path of a member's token file, given the folder `member` of its data directory. */
+export function tokenPathIn(memberDir: string): string {
+  return `${memberDir}/witness-token`;
+}
+
 /** Renews and verifies one member's token in one witness store. */
 export class CloneGuard {
   readonly #place: WitnessPlace;

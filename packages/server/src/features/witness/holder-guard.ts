@@ -11,7 +11,7 @@ import { waitMs, within } from "../../lib/wait.ts";
 import type { Member, WitnessLink } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
-import { connectedVoters } from "./witness-peers.ts";
+import { isElectionMessage, isMajorityConnected } from "./witness-peers.ts";
 import type { RecordStep } from "./witness-record.ts";
 
 const retryMs = 2_000;
@@ -70,8 +70,7 @@ export class HolderGuard {
 
     // Prefer an ordinary election. Unlike the witness, a voter compares logs, so it notices if this member's disk was reverted since
     // the last check.
-    const isMajorityConnected = () => 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
-    while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected())
+    while (clock.nowMs() < this.#defersUntilMs && member.leaderId === 0n && isMajorityConnected(member))
       await waitMs(clock, member.options.heartbeatMs);
 
     return (payload) => {
@@ -84,12 +83,13 @@ export class HolderGuard {
    * Returns whether a peer's message may be passed to the Raft core. Dropping one is safe, because a candidate repeats an election
    * whose messages were lost.
    */
-  admits({ type, from, index, reject }: Message): boolean {
-    const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
-    if (!isVote && type !== MessageType.vote && type !== MessageType.preVote) return true;
+  admits(message: Message): boolean {
+    if (!isElectionMessage(message)) return true;
     if (this.#standing === "unread" || this.#standing === "outdated") return false;
 
     // In a vote response, `index` is the voter's last log index plus one. Earlier releases send 0.
+    const { type, from, index, reject } = message;
+    const isVote = type === MessageType.voteResp || type === MessageType.preVoteResp;
     if (!isVote || reject || index === 0 || index > this.#link.epoch) return true;
     if (this.#cleared.ids.has(from) && this.#member.ports.clock.nowMs() < this.#cleared.untilMs) return true;
 

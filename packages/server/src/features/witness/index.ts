@@ -1,3 +1,4 @@
+export { tokenPathIn } from "./clone-guard.ts";
 export {
   fenceText,
   overruleFence,

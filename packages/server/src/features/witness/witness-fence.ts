@@ -16,7 +16,7 @@ import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
 import { type FenceOwner, formatId } from "../../state/membership/index.ts";
-import { CloneGuard } from "./clone-guard.ts";
+import { CloneGuard, tokenPathIn } from "./clone-guard.ts";
 import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./fence-files.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
@@ -55,7 +55,7 @@ export class WitnessFence {
   constructor(place: WitnessPlace, { disk, memberDir, epoch }: MemberFolder & { readonly epoch: number }) {
     this.#place = place;
     this.#record = new WitnessRecord(place);
-    this.#guard = new CloneGuard(place, { disk, path: `${memberDir}/witness-token` });
+    this.#guard = new CloneGuard(place, { disk, path: tokenPathIn(memberDir) });
     this.#survivor = { from: place.memberId, epoch };
     this.#folder = { disk, memberDir };
   }

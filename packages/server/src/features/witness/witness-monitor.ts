@@ -9,6 +9,7 @@ import { type Member, memberPaths, type WitnessLink } from "../../member/index.t
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { checkedStep } from "./checked-step.ts";
+import { tokenPathIn } from "./clone-guard.ts";
 import { FenceMemory } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
@@ -257,7 +258,7 @@ export class WitnessMonitor {
       throw error;
     }
 
-    const client = new WitnessClient(place, { disk, path: `${memberDir}/witness-token` });
+    const client = new WitnessClient(place, { disk, path: tokenPathIn(memberDir) });
     client.onRead = async (payload) => {
       this.record = decodeWitnessRecord(payload);
       await this.#fences?.note(payload);

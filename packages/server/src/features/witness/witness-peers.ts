@@ -1,5 +1,7 @@
 /** The requests that members send each other about the witness. A release without one of the routes responds with 404. */
+
 import { DecodeError, witnesspb } from "@etcd-ts/proto";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import { within } from "../../lib/wait.ts";
 import type { Member } from "../../member/index.ts";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
@@ -78,4 +80,15 @@ function unlessMalformed<Message>(decode: () => Message): Message | undefined {
     if (error instanceof DecodeError) return undefined;
     throw error;
   }
+}
+
+/** Returns whether this member and the voters that it is connected to are a majority. */
+export function isMajorityConnected(member: Member): boolean {
+  return 2 * (connectedVoters(member).length + 1) > member.membership.voters.length;
+}
+
+/** Returns whether a Raft message requests or grants a vote. */
+export function isElectionMessage({ type }: Message): boolean {
+  const { preVote, preVoteResp, vote, voteResp } = MessageType;
+  return type === preVote || type === preVoteResp || type === vote || type === voteResp;
 }

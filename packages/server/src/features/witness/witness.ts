@@ -17,6 +17,7 @@ import { responseOf, routeOf, senderOf, type WitnessRoute, witnessSections } fro
 import { folderOf } from "./witness-place.ts";
 import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
+import { WitnessRetirement } from "./witness-retirement.ts";
 import { assessWitness } from "./witness-status.ts";
 
 /** Timeouts for checking the witness and for fetching a peer's report. Each is below the default timeout of `etcdctl`. */
@@ -52,6 +53,7 @@ export class Witness implements Service {
   readonly #readiness: WitnessReadiness;
   readonly #holderGuard: HolderGuard | undefined;
   readonly #fenceGuard: FenceGuard;
+  readonly #retirement: WitnessRetirement;
   /** Whether the member is forcing a new cluster, and may not have applied the removal of the old witness yet. */
   #isForcing: boolean;
   #isSetting = false;
@@ -77,7 +79,8 @@ export class Witness implements Service {
       { timeoutMsMin: updateTimeoutMs },
     );
     this.#holderGuard = this.#link && new HolderGuard(member, { link: this.#link, monitor: () => this.#follow() });
-    this.#fenceGuard = new FenceGuard(member, {
+    this.#fenceGuard = new FenceGuard(member, () => this.#follow());
+    this.#retirement = new WitnessRetirement(member, {
       monitor: () => this.#follow(),
       replace: (replacedId, next) => this.#set(next, { onlyFirst: false, replacedId }),
     });
@@ -92,6 +95,7 @@ export class Witness implements Service {
   tick(): void {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
+    this.#retirement.tick();
     this.#fenceGuard.tick();
     this.#holderGuard?.tick();
     this.#handover.tick();
@@ -209,7 +213,7 @@ export class Witness implements Service {
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
   async remove(): Promise<void> {
     const link = this.#linkForChange();
-    await this.#fenceGuard.beforeChange();
+    await this.#retirement.beforeChange();
 
     const failure = await link.remove();
     if (failure !== undefined) throw failure;
@@ -246,7 +250,7 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
-    if (!onlyFirst) await this.#fenceGuard.beforeChange();
+    if (!onlyFirst) await this.#retirement.beforeChange();
 
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;

@@ -1,0 +1,106 @@
+/**
+ * Turns the current witness into an old one, which all members keep watching (ADR 0033). That happens when they go on in spite of its
+ * fence, and when an operator changes it while it may be fenced.
+ *
+ * Invariant: the log has the old witness before it has the change that ends its use.
+ */
+import { catchUp, type Member, recordAction } from "../../member/index.ts";
+import type { WitnessSetting } from "../../state/membership/index.ts";
+import { fenceText } from "./fence-files.ts";
+import type { WitnessMonitor } from "./witness-monitor.ts";
+import { connectedVoters } from "./witness-peers.ts";
+import { WitnessError } from "./witness-place.ts";
+
+const replaceRetryMs = 10_000;
+
+/** The ways to read and to replace the member's witness. */
+export interface RetirementParts {
+  /** Returns the monitor of the current witness, if there is one. */
+  monitor(): WitnessMonitor | undefined;
+  /** Sets the witness `next`, unless the witness `fencedId` has been changed meanwhile. */
+  replace(fencedId: bigint, next: WitnessSetting): Promise<void>;
+}
+
+/** Retires the witness of one member's cluster. */
+export class WitnessRetirement {
+  readonly #member: Member;
+  readonly #parts: RetirementParts;
+  #overrulesAtMs = Number.NEGATIVE_INFINITY;
+  /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
+  #nextId: bigint | undefined;
+
+  constructor(member: Member, parts: RetirementParts) {
+    this.#member = member;
+    this.#parts = parts;
+  }
+
+  /** Starts to retire the witness if its fence is void, and the member has a leader. */
+  tick(): void {
+    const { leaderId, ports } = this.#member;
+    const monitor = this.#parts.monitor();
+    if (monitor?.fence?.isVoid !== true || leaderId === 0n) return;
+
+    if (ports.clock.nowMs() >= this.#overrulesAtMs) void this.#overrule(monitor);
+  }
+
+  /**
+   * Prepares an operator's change of the witness. The cluster keeps watching the current one if it may be fenced already, or if a voter
+   * may miss the change and fence it later. Rejects if that cannot be recorded.
+   */
+  async beforeChange(): Promise<void> {
+    const member = this.#member;
+    const monitor = this.#parts.monitor();
+    if (monitor === undefined) return;
+
+    const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
+    const isInDoubt =
+      !monitor.isAccessible || monitor.fence !== undefined || connectedVoters(member).length < others.length;
+    if (isInDoubt) await this.#recordAsOld(monitor);
+  }
+
+  /**
+   * Records the fenced witness as an old one. Followers do that too, because the leader may be unable to read the fence. A leader then
+   * sets a new witness in the same store: the fenced one grants no vote, and would stop every member that joins.
+   */
+  async #overrule(monitor: WitnessMonitor): Promise<void> {
+    const member = this.#member;
+    const { setting } = monitor;
+    const { isLeader } = member;
+    this.#overrulesAtMs = Number.POSITIVE_INFINITY;
+    if (this.#nextId === undefined || this.#nextId === setting.id) this.#nextId = member.ports.random.uint64() | 1n;
+
+    let error: Error | undefined;
+    try {
+      await this.#recordAsOld(monitor);
+      if (isLeader) await this.#parts.replace(setting.id, { id: this.#nextId, url: setting.url });
+    } catch (failure) {
+      error = failure as Error;
+    }
+
+    // Never retry an unsafe store, because a store with a race condition would eventually pass the probe.
+    if (!(error instanceof WitnessError && error.failure === "unsafe"))
+      this.#overrulesAtMs = member.ports.clock.nowMs() + (isLeader ? replaceRetryMs : member.options.electionMs);
+    if (isLeader && !member.lifetime.isOver)
+      recordAction(member, { action: "replace-witness", reason: "its fence was overruled or canceled", error });
+  }
+
+  /** Makes all members watch the current witness as an old one, and announce there that a void fence is overruled. This needs no store. */
+  async #recordAsOld({ setting: { id, url }, fence }: WitnessMonitor): Promise<void> {
+    const member = this.#member;
+    const { membership, cluster } = member;
+    const isSettled = () =>
+      membership.witness?.id !== id || membership.oldWitnesses.some((old) => old.id === id && old.owner === undefined);
+
+    const behind = isSettled() ? undefined : await catchUp(member);
+    if (behind !== undefined) throw behind;
+    if (isSettled()) return;
+
+    const voidFences = fence?.isVoid === true ? [fenceText(fence.payload)] : undefined;
+    const pending = voidFences && { mayBeDrill: false, acceptsLoss: false, voidFences };
+    const failure = await cluster.witness?.changeOld({
+      type: "add",
+      witnesses: [{ id, url, owner: undefined, pending }],
+    });
+    if (failure !== undefined) throw failure;
+  }
+}
