@@ -246,6 +246,22 @@ for (const change of ["set", "remove"]) {
   }
 }
 
+for (const fault of ["voter", "witness"]) {
+  test(`a cluster keeps watching a witness that it replaces a moment after it has lost the ${fault}`, async () => {
+    const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
+    const { membership, witness } = leader.member!;
+    const { id } = membership.witness!;
+    if (fault === "voter") site.isolate(follower);
+    else site.world.storage.hide(`etcd-witness-${formatId(id)}/record`);
+
+    await site.finish(witness.set(witnessUrl));
+    assert.deepEqual(
+      membership.oldWitnesses.map((old) => old.id),
+      [id],
+    );
+  });
+}
+
 test("a healthy cluster does not watch a witness that it has replaced", async () => {
   const { site, leader } = await RecoverySite.start(pair);
   await site.finish(leader.member!.witness.set(witnessUrl));

@@ -21,6 +21,7 @@ test("members that have kept their data wait if the survivor returns, although i
   site.world.storage.cutOff.add(survivor.host);
   survivor.start();
   await allWait(site, majority, "generation");
+  assert.match(leader.process!.waiting!.reason, /an operator has kept this member's history before/);
 });
 
 for (const state of ["running", "restarted"]) {

@@ -94,11 +94,6 @@ export class WitnessMonitor {
     return this.#hasPassed && this.#comparison?.problem === undefined;
   }
 
-  /** Whether the last check has read the record. */
-  get isAccessible(): boolean {
-    return this.#isAccessible;
-  }
-
   /** The last fence that this member has read in this witness: see `FenceMemory.fence`. */
   get fence(): FenceMemory["fence"] {
     return this.#fences?.fence;

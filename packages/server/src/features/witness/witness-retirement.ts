@@ -4,14 +4,19 @@
  *
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
+import { isFenced } from "@etcd-ts/raft";
+import { within } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
+import { decodeRecord } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
-import { connectedVoters } from "./witness-peers.ts";
+import { witnessSections } from "./witness-peers.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
+/** The time in which the witness and the voters must respond before a change. It is well below the default timeout of `etcdctl`. */
+const inquiryMsMax = 2_000;
 
 /** The ways to read and to replace the member's witness. */
 export interface RetirementParts {
@@ -48,14 +53,23 @@ export class WitnessRetirement {
    * may miss the change and fence it later. Rejects if that cannot be recorded.
    */
   async beforeChange(): Promise<void> {
-    const member = this.#member;
     const monitor = this.#parts.monitor();
-    if (monitor === undefined) return;
+    if (monitor !== undefined && !(await this.#isSafeToDrop(monitor))) await this.#recordAsOld(monitor);
+  }
 
+  /** Returns whether the witness has no fence, and every voter responds. It asks both now, because the last known state may be seconds old. */
+  async #isSafeToDrop(monitor: WitnessMonitor): Promise<boolean> {
+    const member = this.#member;
     const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
-    const isInDoubt =
-      !monitor.isAccessible || monitor.fence !== undefined || connectedVoters(member).length < others.length;
-    if (isInDoubt) await this.#recordAsOld(monitor);
+    const responses = others.map(
+      async ({ id }) => (await member.reportOf(id, witnessSections.last)).state !== "failed",
+    );
+    const reading = monitor.inspect().then(({ payload }) => !isFenced(decodeRecord(payload)));
+
+    const results = await within(member.ports.clock, inquiryMsMax, Promise.all([reading, ...responses])).catch(
+      () => undefined,
+    );
+    return results?.every(Boolean) === true && monitor.fence === undefined;
   }
 
   /**

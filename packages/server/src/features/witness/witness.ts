@@ -250,7 +250,7 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
-    if (!onlyFirst) await this.#retirement.beforeChange();
+    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeChange();
 
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;

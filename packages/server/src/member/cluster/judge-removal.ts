@@ -67,10 +67,13 @@ export function judgeRemoval(
   if (relation === "rival")
     return { action: "wait", reason: `${recovery}, and another began this member's, ${generationName(ours)}` };
 
-  const isLossAccepted =
-    first.loss === "accepted" && !missed.some(({ survivorId }) => overruledIds.includes(survivorId));
-  if (isLossAccepted || !hasWritesBeyond(own, first)) return { action: "leave" };
-  return { action: "wait", reason: `${recovery}, and this member has client writes that it lacks` };
+  const wasOverruled = missed.some(({ survivorId }) => overruledIds.includes(survivorId));
+  if ((first.loss === "accepted" && !wasOverruled) || !hasWritesBeyond(own, first)) return { action: "leave" };
+
+  const choice = wasOverruled
+    ? "; an operator has kept this member's history before, but the recovered cluster is running"
+    : "";
+  return { action: "wait", reason: `${recovery}, and this member has client writes that it lacks${choice}` };
 }
 
 /** Returns the generations of a member, including those in its log that it has not applied yet. */
