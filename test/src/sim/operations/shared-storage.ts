@@ -25,7 +25,6 @@ export class SharedStorage {
   readonly unmounted = new Map<string, Map<string, Uint8Array>>();
   /** The duration of a request to the witness. */
   witnessLatencyMs = usualLatencyMs;
-  witnessRequestCount = 0;
   readonly #network: LinkNetwork;
   readonly #witness = new Map<string, Uint8Array>();
   /** Maps a host to the copy of the witness's folder that it has mounted instead of the real folder. */
@@ -75,7 +74,6 @@ export class SharedStorage {
   openWitness(client: Client): MemoryWitnessStore {
     const store = new MemoryWitnessStore(this.#witness);
     store.intercept = async (_operation, act) => {
-      this.witnessRequestCount++;
       await this.#travel(client, this.witnessLatencyMs);
       Object.assign(store, { objects: this.#copies.get(client.host) ?? this.#witness });
       return act();

@@ -188,16 +188,23 @@ test("members that were down while one of them was recovered from an abandonment
   await allWait(site, others);
 });
 
-test("an old witness that hangs is read less and less often, and doctor says how to forget it", async () => {
+test("after a long hang of the old witness, an abandoned cluster stops as soon as after a short one", async () => {
   const { site, survivor, majority, recovered } = await grownRecovery();
   const { storage } = site.world;
   for (const machine of [...majority, ...recovered.slice(1)]) machine.stop();
   storage.cutOff.add(survivor.host);
   storage.witnessLatencyMs = 5_000;
-  const before = storage.witnessRequestCount;
   for (let minute = 0; minute < 5; minute++) await site.pass(60_000);
-  assert.ok(storage.witnessRequestCount - before <= 8);
   assert.match(await problemsAt(site, survivor), /cannot read the old witness.*etcdctl witness forget etcd-witness-/);
+
+  // Let the read that doctor has started fail too.
+  await site.pass(6_000);
+  storage.heal();
+  await keepData(majority);
+  for (const machine of majority) machine.start();
+  await site.logged(overruled);
+  await site.pass(15_000);
+  assert.equal(survivor.process?.waiting?.code, "abandoned");
 });
 
 test("old members that have kept their data twice do not follow the second recovery, although the first had accepted their loss", async () => {

@@ -11,14 +11,12 @@ import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
 import { checkClaim, folderOf, readToken, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
 import { signOfLifeMs, type WitnessPorts, withPlace } from "./consult-witness.ts";
-import { firstInForce, oldWitnessReadMsMax, supersessionsBy } from "./supersession.ts";
+import { firstInForce, supersessionsBy } from "./supersession.ts";
 
 /** The interval between checks. It is below `signOfLifeMs`, which is how long a later recovery waits for this cluster to stop. */
 const checkIntervalMs = 10_000;
 /** The delay before a check that continues the work of the previous one. */
 const followUpMs = 1_000;
-/** The longest interval between checks of a folder that hangs. Each call to a hung mount can block a thread for good. */
-const hungIntervalMsMax = 300_000;
 /**
  * How long an old witness may be unreadable before `doctor` warns, in a cluster that has not fenced it. There it is usually one that an
  * operator has just replaced because it failed.
@@ -40,8 +38,6 @@ export class OldWitnessWatch {
   #error = "";
   /** When the current series of failed checks began. */
   #failingSinceMs = Number.POSITIVE_INFINITY;
-  /** Number of consecutive checks that have hung on a folder. */
-  #hangCount = 0;
   /** Why this watch has stopped the member; empty if it has not. */
   #stopCause = "";
   /** The first token of the survivor's original that was read, and the time from which an unchanged token shows that it is stopped. */
@@ -112,11 +108,10 @@ export class OldWitnessWatch {
 
     this.#error = "";
     this.#failingSinceMs = Number.POSITIVE_INFINITY;
-    this.#hangCount = 0;
     this.#dueMs = clock.nowMs() + outcome;
   }
 
-  /** Logs the first failure of a series, and schedules the next check. The delay grows while a folder hangs, unless a claim is due. */
+  /** Logs the first failure of a series, and schedules the next check. */
   #noteFailure({ message }: Error, startedMs: number): void {
     const { clock, log } = this.#ports;
     const { id, url } = this.#witness;
@@ -127,10 +122,7 @@ export class OldWitnessWatch {
     this.#failingSinceMs = Math.min(this.#failingSinceMs, startedMs);
     // The original cannot renew its token during an outage of the store.
     this.#original = undefined;
-
-    const hasHung = url.startsWith("file:") && clock.nowMs() - startedMs >= oldWitnessReadMsMax;
-    this.#hangCount = hasHung && this.#hasClaim ? this.#hangCount + 1 : 0;
-    this.#dueMs = clock.nowMs() + Math.min(hungIntervalMsMax, checkIntervalMs * Math.max(1, this.#hangCount));
+    this.#dueMs = clock.nowMs() + checkIntervalMs;
   }
 
   /** Reads the witness and acts on it. Resolves with the delay before the next check. */
