@@ -9,6 +9,7 @@ import {
   MemberCluster,
   type MemberOptions,
   type MemberPorts,
+  memberPaths,
   startRaftMember,
 } from "../member/index.ts";
 import type { Extension } from "../state/apply/index.ts";
@@ -20,9 +21,9 @@ import { InitialAuth, type InitialAuthOptions } from "./initial-auth/index.ts";
 import type { PeerAuth } from "./joining/index.ts";
 import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
-import { noticeCancellation, OldWitnesses } from "./recovery/index.ts";
+import { noticeCancellation, OldWitnesses, OldWitnessRepair, WritePause } from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
-import { Witness, type WitnessOptions } from "./witness/index.ts";
+import { isTakingOver, Witness, type WitnessOptions } from "./witness/index.ts";
 
 /** The ports that only optional features use. */
 export interface FeaturePorts {
@@ -64,7 +65,10 @@ export interface Features {
 export type FullMember = Member & Features;
 
 /** The ports that `createFeatures` needs. `peerClient` is optional, because a journal server has none. */
-type CreatingPorts = FeaturePorts & Partial<Pick<MemberPorts, "peerClient">>;
+interface CreatingPorts extends FeaturePorts, Partial<Pick<MemberPorts, "peerClient">> {
+  /** Whether the member must start with a `WritePause`. */
+  readonly pausesWrites?: boolean;
+}
 
 /** Creates the features of a fully constructed member, and adds their services to it. */
 function createFeatures(member: Member, ports: CreatingPorts): Features {
@@ -82,18 +86,20 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;
   const witness = new Witness(member, ports.witness);
   const oldWitnesses = new OldWitnesses(member, ports.witness);
+  const repair = new OldWitnessRepair(member);
+  const pause = ports.pausesWrites === true ? new WritePause(member, { witness, oldWitnesses }) : undefined;
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
 
   const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
   const cancellation = noticeCancellation(member);
   const doctor = new Doctor(member, ports.peerClient);
   doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
-  doctor.addFacts(() => ({ problems: cancellation() }));
+  doctor.addFacts(() => ({ problems: [...cancellation(), ...(pause?.problems ?? [])] }));
   doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
   doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
 
-  local.services.add([witness, oldWitnesses, autopilot, memory, replica, backup, rejoin, initialAuth]);
+  local.services.add([witness, oldWitnesses, repair, pause, autopilot, memory, replica, backup, rejoin, initialAuth]);
   return { extensions, overload, traffic, replica, autopilot, doctor, witness, backupStatus: () => backup?.status() };
 }
 
@@ -106,12 +112,14 @@ function withFeatures(ports: CreatingPorts): CreateMember<FullMember> {
 }
 
 /** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
-export function startMember(
+export async function startMember(
   ports: FullMemberPorts,
   options: MemberOptions,
   callbacks: MemberCallbacks,
 ): Promise<FullMember> {
-  return startRaftMember({ extensions, ...ports }, options, { ...callbacks, create: withFeatures(ports) });
+  const pausesWrites = await isTakingOver({ disk: ports.disk, memberDir: memberPaths(options).member });
+  const create = withFeatures({ ...ports, pausesWrites });
+  return await startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
 }
 
 /** Starts a member on a journal. Resolves once it is running, without waiting for it to catch up (see `Member.published`). */

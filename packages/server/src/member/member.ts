@@ -164,6 +164,11 @@ export class Member implements MemberCore {
     return this.local.services.isReadOnly;
   }
 
+  /** The reason why this member submits no proposals now; undefined if it does. */
+  get writePause(): string | undefined {
+    return this.local.services.writePause;
+  }
+
   /** The key prefixes of the extension records that are included in snapshot files. */
   get snapshotPrefixes(): readonly string[] {
     return snapshotPrefixesOf(this.ports.extensions);

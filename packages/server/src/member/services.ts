@@ -31,6 +31,11 @@ export interface Service {
    * `readOnlyChanged` when it changes.
    */
   readonly isReadOnly?: boolean;
+  /**
+   * The reason why the member must neither submit nor accept proposals now. They wait as during an election; only its own membership
+   * changes pass. At most one service has this property, and it has a reason when it is added.
+   */
+  readonly writePause?: string | undefined;
 }
 
 /** The services of one member. The list is fixed once the member runs. */
@@ -39,6 +44,7 @@ export class Services {
   /** The services that have a `beforeEntry` hook. They are kept in a separate list because that hook is called for every entry. */
   readonly #entryGates: Service[] = [];
   #ranker: Service | undefined;
+  #pauser: Service | undefined;
   #isStarted = false;
 
   /** Appends services to the list, and skips those that are turned off (undefined). */
@@ -53,6 +59,10 @@ export class Services {
       if (service.rankSuccessor !== undefined) {
         assert(this.#ranker === undefined, "at most one service ranks successors");
         this.#ranker = service;
+      }
+      if (service.writePause !== undefined) {
+        assert(this.#pauser === undefined, "at most one service pauses writes");
+        this.#pauser = service;
       }
     }
   }
@@ -96,6 +106,11 @@ export class Services {
   /** Ranks a voter as this leader's successor. All voters have rank 1 unless a service ranks them. */
   rankSuccessor(id: bigint): number {
     return this.#ranker?.rankSuccessor?.(id) ?? 1;
+  }
+
+  /** The reason why the member must neither submit nor accept proposals now; undefined if it may. */
+  get writePause(): string | undefined {
+    return this.#pauser?.writePause;
   }
 
   /**

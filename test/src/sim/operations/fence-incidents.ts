@@ -6,6 +6,8 @@ import type { OperationsWorld } from "./operations-world.ts";
 
 /** The time in which one side writes or overrules a fence, and the other side then finds that. */
 const fenceMsMax = 30_000;
+/** The time in which the side that an operator has chosen starts, and ends its pause. */
+const takeoverMsMax = 45_000;
 
 /**
  * Recovers a machine that is cut off from the others, and sometimes from the witness. The others are running, or return afterwards.
@@ -35,7 +37,8 @@ export async function recoverBehindPartition(world: OperationsWorld, survivor: M
 
 /**
  * Recovers a machine that is cut off from the others, and lets a spare machine join it. The operator then chooses the others' history
- * instead, and may change sides again, but the side that is given up keeps running or is started again. At most one side may commit.
+ * instead, and may change sides again, but the side that is given up keeps running or is started again. It must have stopped before
+ * the chosen side commits.
  */
 export async function abandonRecovery(world: OperationsWorld, survivor: Machine): Promise<void> {
   const { features, machines, network } = world;
@@ -58,8 +61,7 @@ export async function abandonRecovery(world: OperationsWorld, survivor: Machine)
     await world.pass(world.pick([0, 5_000]));
 
     for (const machine of givenUp) machine.start();
-    await world.pass(fenceMsMax);
-    if ((await world.commits(givenUp, 2_000)) && (await world.commits(chosen, 2_000)))
+    if ((await world.commits(chosen, takeoverMsMax)) && (await world.commits(givenUp, 5_000)))
       world.complain("the old and the recovered cluster both commit, although an operator has chosen between them");
   }
 

@@ -58,6 +58,11 @@ export function forgettingOldWitnesses(isForgotten: (member: Member) => boolean 
   };
 }
 
+/** Returns a mutation in which members commit at once after an operator has chosen their history. */
+export function withoutWritePause(): ProcessMutation {
+  return { member: ({ local }) => void Object.defineProperty(local.services, "writePause", { value: undefined }) };
+}
+
 /** Returns a mutation in which members do not delete the Helm chart's `recover-quorum` file although they have a quorum. */
 export function keepingRequestFiles(): ProcessMutation {
   return {

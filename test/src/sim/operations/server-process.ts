@@ -126,9 +126,12 @@ export class ServerProcess {
     mutation?.member?.(member);
 
     const { leaders, isolation } = member.cluster;
-    const stopWatching = leaders.onMissing(() => {
+    const isolate = () => {
       this.isListening ||= isolation.begin();
-    });
+    };
+    const stopWatching = leaders.onMissing(isolate);
+    if (member.writePause !== undefined) isolate();
+
     try {
       await member.published();
     } catch (error) {

@@ -13,6 +13,7 @@ import {
   trustingTheWitness,
   withoutIdentities,
   withoutMountGuard,
+  withoutWritePause,
 } from "./mutants.ts";
 import type { Features } from "./operations-world.ts";
 import { simulateOperations } from "./simulate-operations.ts";
@@ -84,6 +85,14 @@ const pins: readonly Pin[] = [
     features: { ...pair, size: 4 },
     script: ["abandonRecovery"],
     seed: 1,
+    complaint: /both commit, although an operator has chosen/,
+  },
+  {
+    defect: "kept members that commit before the recovered cluster has stopped",
+    mutate: withoutWritePause,
+    features: { ...pair, size: 4 },
+    script: ["abandonRecovery"],
+    seed: 3,
     complaint: /both commit, although an operator has chosen/,
   },
   {

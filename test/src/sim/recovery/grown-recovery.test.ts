@@ -3,11 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatId, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
-import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
-import { RecoverySite } from "./recovery-site.ts";
-import { allWait, copyOn, grownRecovery, keepData, pair, partitionedSites, problemsAt } from "./witness-site.ts";
+import { allWait, copyOn, grownRecovery, keepData, partitionedSites, problemsAt } from "./witness-site.ts";
 
 const overruled = /automatic action .*overrule-fence/;
 
@@ -91,8 +89,10 @@ test("a member that was down while its cluster overruled the abandonment does no
   await allWait(site, majority);
 
   late.start();
+  await site.put(survivor, "resumed");
   await site.put(late, "later");
   early.replaceVolume();
+  await site.until(() => early.process?.isListening === true);
   await site.put(early, "last");
   await site.pass(25_000);
   assert.ok(recovered.every(({ member }) => member?.serving));
@@ -227,54 +227,6 @@ test("old members that have kept their data twice do not follow the second recov
   await allWait(site, majority, "generation");
 });
 
-for (const change of ["set", "remove"]) {
-  for (const moment of ["before", "after"]) {
-    test(`old members that ${change} their witness ${moment} a recovery behind a partition still find its fence`, async () => {
-      const { site, leader, survivor, majority } = await partitionedSites();
-      const { cutOff } = site.world.storage;
-      await site.put(leader, "new");
-      const { witness } = leader.member!;
-      const changeWitness = () => site.finish(change === "set" ? witness.set(witnessUrl) : witness.remove());
-      const record = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}/record`;
-
-      if (moment === "before") await changeWitness();
-      else for (const { host } of majority) cutOff.add(host);
-      await site.recover(survivor, { acceptsLoss: true });
-      await site.startAlone(survivor);
-
-      if (moment === "after") {
-        const restore = site.world.storage.hide(record);
-        cutOff.clear();
-        await changeWitness();
-        restore();
-      }
-      await allWait(site, majority);
-    });
-  }
-}
-
-for (const fault of ["voter", "witness"]) {
-  test(`a cluster keeps watching a witness that it replaces a moment after it has lost the ${fault}`, async () => {
-    const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
-    const { membership, witness } = leader.member!;
-    const { id } = membership.witness!;
-    if (fault === "voter") site.isolate(follower);
-    else site.world.storage.hide(`etcd-witness-${formatId(id)}/record`);
-
-    await site.finish(witness.set(witnessUrl));
-    assert.deepEqual(
-      membership.oldWitnesses.map((old) => old.id),
-      [id],
-    );
-  });
-}
-
-test("a healthy cluster does not watch a witness that it has replaced", async () => {
-  const { site, leader } = await RecoverySite.start(pair);
-  await site.finish(leader.member!.witness.set(witnessUrl));
-  assert.deepEqual(leader.member!.membership.oldWitnesses, []);
-});
-
 test("followers that have overruled the fence stop the recovered cluster, although their leader cannot read the witness", async () => {
   const { site, leader, survivor, majority } = await partitionedSites();
   const followers = majority.filter((one) => one !== leader);
@@ -297,15 +249,8 @@ test("followers that have overruled the fence stop the recovered cluster, althou
   assert.equal(leader.member?.isLeader, true);
 });
 
-test("doctor warns of an unreadable witness that an operator has replaced only after two minutes", async () => {
-  const { site, leader } = await RecoverySite.start(pair);
-  const { membership, witness } = leader.member!;
-  site.world.storage.hide(`etcd-witness-${formatId(membership.witness!.id)}/record`);
-  await site.pass(15_000);
-  await site.finish(witness.set(witnessUrl));
-
-  await site.pass(60_000);
-  assert.equal(await problemsAt(site, leader), "");
-  await site.pass(65_000);
-  assert.match(await problemsAt(site, leader), /cannot read the old witness.*etcdctl witness forget/);
+test("doctor warns of an old witness that hangs, before any read has timed out", async () => {
+  const { site, survivor } = await grownRecovery();
+  site.world.storage.witnessLatencyMs = 60_000;
+  assert.match(await problemsAt(site, survivor), /cannot read the old witness.*no response within 3 s/);
 });

@@ -111,7 +111,8 @@ test("after rejoin --keep-data, the members serve and replace the fenced witness
   assert.match(leader.process!.waiting!.reason, /rejoin --keep-data/);
   await keepData([leader, follower]);
   await site.logged(/automatic action .*replace-witness/);
-  await site.pass(5_000);
+  assert.match((await terminal.doctor()).findings.map(({ message }) => message).join(), /writes are paused/);
+  await site.pass(20_000);
   assert.equal((await terminal.doctor()).status, "ok");
 
   follower.stop();

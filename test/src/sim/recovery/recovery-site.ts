@@ -77,12 +77,18 @@ export class RecoverySite {
     await this.until(() => machine.member?.serving === true && machine.member.membership.members.length === 1);
   }
 
-  /** Writes a key, and resolves at the simulated moment of its acknowledgement. */
+  /** Writes a key as soon as the member accepts writes, and resolves at the simulated moment of its acknowledgement. */
   async put(machine: Machine, key: string): Promise<void> {
+    await this.until(() => machine.member?.serving === true && machine.member.writePause === undefined);
+    assert.ifError(await this.tryPut(machine, key));
+  }
+
+  /** Writes a key as soon as the member has a leader, and resolves with the error, if any. */
+  async tryPut(machine: Machine, key: string): Promise<Error | undefined> {
     await this.until(() => machine.member?.serving === true);
 
     const request = PutRequest.encode(PutRequest.create({ key: new TextEncoder().encode(key) }));
-    assert.ifError(await this.finish(new Promise((resolve) => machine.member!.propose("put", request, resolve))));
+    return await this.finish(new Promise((resolve) => machine.member!.propose("put", request, resolve)));
   }
 
   /** Returns whether the running member of a machine has a key. */

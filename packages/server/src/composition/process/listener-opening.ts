@@ -6,26 +6,31 @@ import type { ClientServer } from "../client/client-server.ts";
 export class ListenerOpening {
   readonly #cluster: FullMember["cluster"];
   readonly #clients: ClientServer;
+  readonly #isPaused: boolean;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
 
-  constructor({ cluster }: FullMember, clients: ClientServer) {
+  constructor({ cluster, writePause }: FullMember, clients: ClientServer) {
     this.#cluster = cluster;
     this.#clients = clients;
+    this.#isPaused = writePause !== undefined;
   }
 
   /**
-   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. Never resolves;
-   * rejects if opening fails.
+   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. A member whose
+   * writes are paused opens them at once, so that it can say why it is not ready. Never resolves; rejects if opening fails.
    */
   openWhenIsolated(): Promise<never> {
     const { leaders, isolation } = this.#cluster;
     return new Promise((_resolve, reject) => {
-      this.#stopWatching = leaders.onMissing(() => {
+      const isolate = () => {
         if (this.#opening !== undefined || !isolation.begin()) return;
         this.#opening = this.#clients.open();
         this.#opening.catch(reject);
-      });
+      };
+
+      this.#stopWatching = leaders.onMissing(isolate);
+      if (this.#isPaused) isolate();
     });
   }
 

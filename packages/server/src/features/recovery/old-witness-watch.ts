@@ -1,6 +1,6 @@
 /**
  * Keeps the two sides of a quorum recovery from both serving, even if they cannot reach each other (ADR 0033). Every member reads the
- * witness that the recovery has fenced, until an operator runs `etcdctl witness forget`.
+ * witness that a recovery has fenced or may fence, until an operator runs `etcdctl witness forget`.
  *
  * Invariants: a member that reads an old witness either finds its cluster's claim, or stops, or writes that claim. It writes only
  * after a quorum has confirmed its state.
@@ -8,45 +8,55 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
-import type { OldWitness } from "../../state/membership/index.ts";
-import { checkClaim, folderOf, readToken, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
-import { signOfLifeMs, type WitnessPorts, withPlace } from "./consult-witness.ts";
+import type { OldWitness, OldWitnessChange } from "../../state/membership/index.ts";
+import { checkClaim, folderOf, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
+import { type WitnessPorts, withPlace } from "./consult-witness.ts";
+import { OriginalWatch } from "./drill.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
 
 /** The interval between checks. It is below `signOfLifeMs`, which is how long a later recovery waits for this cluster to stop. */
 const checkIntervalMs = 10_000;
 /** The delay before a check that continues the work of the previous one. */
 const followUpMs = 1_000;
-/**
- * How long an old witness may be unreadable before `doctor` warns, in a cluster that has not fenced it. There it is usually one that an
- * operator has just replaced because it failed.
- */
-const outageMsMax = 120_000;
+/** How long a read may take before the witness counts as unreadable. It is below the timeout of a check by `doctor`. */
+export const slowReadMs = 3_000;
+
+/** The subject of a watch, and its connections. */
+interface WatchParts {
+  readonly ports: WitnessPorts;
+  readonly witness: OldWitness;
+  /** Called when the watch finds that the cluster has the claim, unless its previous check has found that too. */
+  onClaimFound(): void;
+}
 
 /** One member's watch of one old witness. */
 export class OldWitnessWatch {
   readonly #member: Member;
   readonly #ports: WitnessPorts;
   readonly #witness: OldWitness;
+  readonly #onClaimFound: () => void;
   #dueMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
   /** Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded. */
   #hasClaim: boolean;
+  /** Whether the last read that succeeded has found a fence, and this cluster's claim. */
+  #wasHeld = false;
   /** Whether the last check would have written the claim, if the member had had a leader. */
   #needsLeader = false;
   /** Why the last check has failed; empty if it has not. */
   #error = "";
-  /** When the current series of failed checks began. */
-  #failingSinceMs = Number.POSITIVE_INFINITY;
+  /** When the read in progress began; undefined if there is none. */
+  #readingSinceMs: number | undefined;
   /** Why this watch has stopped the member; empty if it has not. */
   #stopCause = "";
-  /** The first token of the survivor's original that was read, and the time from which an unchanged token shows that it is stopped. */
-  #original: { readonly token: string; readonly stoppedAtMs: number } | undefined;
+  /** The observation of the survivor's original, while the recovery may be a drill. */
+  #original = new OriginalWatch();
 
-  constructor(member: Member, { ports, witness }: { ports: WitnessPorts; witness: OldWitness }) {
+  constructor(member: Member, { ports, witness, onClaimFound }: WatchParts) {
     this.#member = member;
     this.#ports = ports;
     this.#witness = witness;
+    this.#onClaimFound = onClaimFound;
     this.#hasClaim = witness.pending === undefined;
   }
 
@@ -54,14 +64,19 @@ export class OldWitnessWatch {
   get problem(): doctorpb.Problem | undefined {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
 
-    const { id, url, owner } = this.#witness;
-    const isUnreadable = this.#ports.clock.nowMs() >= this.#failingSinceMs + (owner === undefined ? outageMsMax : 0);
-    if (this.#needsLeader || (this.#hasClaim && !isUnreadable)) return undefined;
+    const { id, url } = this.#witness;
+    const failure = this.#failure;
+    if (this.#needsLeader || (this.#hasClaim && (failure === "" || !this.#mayBeFenced))) return undefined;
 
     const message =
-      `${this.#risk}${this.#error && ` (${this.#error})`}. Make ${url} reachable. If it is lost for good, make sure that no ` +
+      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable. If it is lost for good, make sure that no ` +
       `member with another history can start, and run etcdctl witness forget ${folderOf(id)}`;
     return { message, command: "", loses: "", isCritical: false };
+  }
+
+  /** Whether the cluster lacks the claim, although the store works. */
+  get isClaiming(): boolean {
+    return !this.#hasClaim && this.#error === "";
   }
 
   /** Starts a check if one is due. */
@@ -78,6 +93,24 @@ export class OldWitnessWatch {
         this.#checking = undefined;
       });
     return this.#checking;
+  }
+
+  /** Why the witness cannot be used now; empty if it can. */
+  get #failure(): string {
+    const nowMs = this.#ports.clock.nowMs();
+    const isSlow = nowMs >= (this.#readingSinceMs ?? nowMs) + slowReadMs;
+    return this.#error || (isSlow ? `no response within ${slowReadMs / 1000} s` : "");
+  }
+
+  /**
+   * Whether the witness is known to have a fence, or a voter that may have missed its change is still away. Otherwise it was changed in
+   * an orderly way, and the operator may well have deleted it.
+   */
+  get #mayBeFenced(): boolean {
+    const { memberId, membership, cluster } = this.#member;
+    const isBack = (id: bigint) =>
+      id === memberId || (membership.member(id) !== undefined && cluster.connectionOf(id).isConnected);
+    return this.#witness.retirement?.absentIds.every(isBack) !== true;
   }
 
   /** The consequence of a failed check, for the operator. */
@@ -99,29 +132,28 @@ export class OldWitnessWatch {
     const { clusterId, memberId } = this.#member;
     const { id: witnessId, url } = this.#witness;
 
-    const startedMs = clock.nowMs();
+    this.#readingSinceMs = clock.nowMs();
     this.#needsLeader = false;
     const address = { witnessId, url, clusterId, memberId };
     const outcome = await withPlace(this.#ports, address, (place) => this.#enforce(place));
+    this.#readingSinceMs = undefined;
 
-    if (outcome instanceof Error) return this.#noteFailure(outcome, startedMs);
+    if (outcome instanceof Error) return this.#noteFailure(outcome);
 
     this.#error = "";
-    this.#failingSinceMs = Number.POSITIVE_INFINITY;
     this.#dueMs = clock.nowMs() + outcome;
   }
 
   /** Logs the first failure of a series, and schedules the next check. */
-  #noteFailure({ message }: Error, startedMs: number): void {
+  #noteFailure({ message }: Error): void {
     const { clock, log } = this.#ports;
     const { id, url } = this.#witness;
     if (this.#error === "" && !this.#isOver)
       log.warn(`${this.#risk}; will retry`, { url, folder: folderOf(id), error: message });
 
     this.#error = message;
-    this.#failingSinceMs = Math.min(this.#failingSinceMs, startedMs);
     // The original cannot renew its token during an outage of the store.
-    this.#original = undefined;
+    this.#original = new OriginalWatch();
     this.#dueMs = clock.nowMs() + checkIntervalMs;
   }
 
@@ -130,21 +162,26 @@ export class OldWitnessWatch {
     const member = this.#member;
     const witness = this.#witness;
 
-    const missing = await checkClaim(place, witness);
-    this.#hasClaim = missing === undefined;
-    if (missing === undefined) {
-      if (witness.pending !== undefined) await this.#record("claimed");
+    const claim = await checkClaim(place, witness);
+    this.#readingSinceMs = undefined;
+    this.#hasClaim = claim.kind === "held" || claim.kind === "unfenced";
+    if (claim.kind === "held" && !this.#wasHeld) this.#onClaimFound();
+    this.#wasHeld = claim.kind === "held";
+
+    if (this.#hasClaim) {
+      const isRecorded = witness.pending === undefined && witness.retirement === undefined;
+      if (claim.kind === "held" && !isRecorded) await this.#record("claimed");
 
       // While it is still the current witness, the token belongs to that one's checks.
-      const isReplaced = witness.owner === undefined && member.membership.witness?.id !== witness.id;
-      if (isReplaced && !this.#isOver) await showSignOfLife(place);
+      const isReplaced = member.membership.witness?.id !== witness.id;
+      if (claim.kind === "unfenced" && isReplaced && !this.#isOver) await showSignOfLife(place);
       return checkIntervalMs;
     }
 
-    const evidence = supersessionsBy(witness, missing);
+    const evidence = supersessionsBy(witness, claim);
     const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: member.options });
     if (this.#isOver) return checkIntervalMs;
-    if (superseded === undefined) return await this.#claim(place, missing.payload);
+    if (superseded === undefined) return await this.#claim(place, claim.payload);
 
     this.#stopCause = superseded.cause;
     member.events.superseded.emit(superseded.stop);
@@ -172,16 +209,14 @@ export class OldWitnessWatch {
     return followUpMs;
   }
 
-  /** Returns whether the survivor's original has left its token alone for `signOfLifeMs`. If it has not, ends the drill's watch. */
+  /** Returns whether the survivor's original is known to be stopped. If it is running, ends the drill's watch. */
   async #isOriginalStopped(place: WitnessPlace): Promise<boolean> {
     const { clock, log } = this.#ports;
     const { owner, url } = this.#witness;
     assert(owner !== undefined, "only a recovery can be a drill");
 
-    const startedMs = clock.nowMs();
-    const token = await readToken({ ...place, memberId: owner.survivorId });
-    this.#original ??= { token, stoppedAtMs: clock.nowMs() + signOfLifeMs };
-    if (token === this.#original.token) return startedMs >= this.#original.stoppedAtMs;
+    const state = await this.#original.poll({ ...place, memberId: owner.survivorId }, clock);
+    if (state !== "running") return state === "stopped";
 
     if (await this.#record("forget"))
       log.warn("did not fence the witness: the original member is running, so this recovery is a drill", { url });
@@ -191,13 +226,17 @@ export class OldWitnessWatch {
   /** On the leader, changes the cluster's record of this witness. Resolves with whether it has. */
   async #record(type: "claimed" | "forget"): Promise<boolean> {
     const member = this.#member;
-    const link = member.cluster.witness;
-    assert(link !== undefined, "only a cluster with Raft has old witnesses");
-    if (!member.isLeader || (await catchUp(member)) !== undefined) return false;
-
-    // The entry needs a majority, so it would block every write of a cluster that depends on its current witness.
-    const hasMajority = link.epoch === 0 || link.role === "released";
-    if (!hasMajority || this.#isOver) return false;
-    return (await link.changeOld({ type, id: this.#witness.id })) === undefined;
+    if (!member.isLeader || (await catchUp(member)) !== undefined || this.#isOver) return false;
+    return await changeUnlessDegraded(member, { type, id: this.#witness.id });
   }
+}
+
+/** Proposes a change of the old witnesses, unless the cluster depends on its current witness. Resolves with whether it was applied. */
+export async function changeUnlessDegraded({ cluster }: Member, change: OldWitnessChange): Promise<boolean> {
+  const link = cluster.witness;
+  assert(link !== undefined, "only a cluster with Raft has old witnesses");
+
+  // The entry needs a majority, so it would block every write of such a cluster.
+  const hasMajority = link.epoch === 0 || link.role === "released";
+  return hasMajority && (await link.changeOld(change)) === undefined;
 }

@@ -1,12 +1,11 @@
-/** Runs a member's watch of each witness that a quorum recovery has fenced (ADR 0033), and reports their problems. */
+/** Runs a member's watch of each witness that a quorum recovery has fenced or may fence (ADR 0033), and reports their problems. */
 import type { doctorpb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
 import type { WitnessOptions } from "../witness/index.ts";
 import type { WitnessPorts } from "./consult-witness.ts";
-import { OldWitnessWatch } from "./old-witness-watch.ts";
-import { oldWitnessReadMsMax } from "./supersession.ts";
+import { OldWitnessWatch, slowReadMs } from "./old-witness-watch.ts";
 
 /** The service that watches all old witnesses of a member's cluster. It does nothing in a cluster that has none. */
 export class OldWitnesses implements Service {
@@ -16,6 +15,7 @@ export class OldWitnesses implements Service {
   readonly #watches = new WeakMap<OldWitness, OldWitnessWatch>();
   /** Whether the member is forcing a new cluster, and may not have applied its change of the old witnesses yet. */
   #isForcing: boolean;
+  #claimFoundMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: Member, witness: WitnessOptions | undefined) {
     this.#member = member;
@@ -27,10 +27,16 @@ export class OldWitnesses implements Service {
     for (const watch of this.#currentWatches()) watch.tick();
   }
 
+  /** The latest time at which the cluster may have written a claim. It is the present while a store that works lacks one. */
+  get claimedMs(): number {
+    const isClaiming = this.#currentWatches().some((watch) => watch.isClaiming);
+    return isClaiming ? this.#ports.clock.nowMs() : this.#claimFoundMs;
+  }
+
   /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */
   async problems(): Promise<doctorpb.Problem[]> {
     const checks = this.#currentWatches().map((watch) => watch.check());
-    if (checks.length > 0) await within(this.#ports.clock, oldWitnessReadMsMax, Promise.all(checks));
+    if (checks.length > 0) await within(this.#ports.clock, slowReadMs, Promise.all(checks));
 
     return this.#currentWatches().flatMap(({ problem }) => problem ?? []);
   }
@@ -44,8 +50,13 @@ export class OldWitnesses implements Service {
     if (membership.oldWitnesses.length === 0 || this.#isForcing || membership.member(member.memberId) === undefined)
       return [];
 
+    const ports = this.#ports;
+    const onClaimFound = () => {
+      this.#claimFoundMs = ports.clock.nowMs();
+    };
+
     return membership.oldWitnesses.map((witness) => {
-      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports: this.#ports, witness });
+      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports, witness, onClaimFound });
       this.#watches.set(witness, watch);
       return watch;
     });

@@ -8,12 +8,12 @@ import { entriesAfter, type Identity, memberPaths, type OwnHistory, type Superse
 import type { Disk } from "../../ports/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
 import { changeOldWitnesses, formatId, type Membership, type OldWitness } from "../../state/membership/index.ts";
-import { checkClaim, decodeRecord, fenceText, type MissingClaim, readOverruledFences } from "../witness/index.ts";
+import { type Claim, checkClaim, decodeRecord, fenceText, readOverruledFences } from "../witness/index.ts";
 import { type RecoveryPorts, withPlace } from "./consult-witness.ts";
 import type { Directories } from "./survivor.ts";
 
-/** The timeout for reading an old witness before a start or a diagnosis. It is short, because neither may depend on that witness. */
-export const oldWitnessReadMsMax = 2_000;
+/** The timeout for reading an old witness before a start. It is short, because a start must not depend on that witness. */
+const readMsMax = 2_000;
 
 const loses = "the writes that the other cluster lacks, which are set aside in this data directory";
 const choice =
@@ -46,8 +46,8 @@ export async function findSupersessions(ports: RecoveryPorts, member: StoppedMem
   const readings = oldWitnessesOf(history).map(async (witness) => {
     const address = { witnessId: witness.id, url: witness.url, clusterId, memberId };
     const reading = withPlace(ports, address, (place) => checkClaim(place, witness));
-    const missing = await within(ports.clock, oldWitnessReadMsMax, reading);
-    return missing === undefined || missing instanceof Error ? [] : supersessionsBy(witness, missing);
+    const claim = await within(ports.clock, readMsMax, reading);
+    return claim === undefined || claim instanceof Error ? [] : supersessionsBy(witness, claim);
   });
   return (await Promise.all(readings)).flat();
 }
@@ -63,9 +63,9 @@ export async function firstInForce(
   return evidence.find(({ stop }) => !overruled.includes(stop.fence));
 }
 
-/** Returns the evidence that a missing claim amounts to: none if the cluster may still claim the witness. */
-export function supersessionsBy(witness: OldWitness, { kind, payload }: MissingClaim): Superseded[] {
-  if (kind === "open") return [];
+/** Returns the evidence in the state of an old witness: none unless another cluster has the claim. */
+export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): Superseded[] {
+  if (kind !== "fenced" && kind !== "overruled") return [];
 
   const cause =
     kind === "fenced"

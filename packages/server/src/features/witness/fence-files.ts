@@ -1,9 +1,10 @@
 /**
- * The fences that a data directory remembers, one per line:
+ * The files in which a data directory remembers fences, one per line:
  *
  *   member/witness-fence              the last one that it has tried to write, and its own one that this was to replace
  *   member/witness-fence-seen         the ID of a witness, and the last fence that the member has read there
  *   member/witness-fence-overruled    the last ones that an operator has overruled on it, oldest first
+ *   member/witness-takeover           empty; exists while a cluster that an operator has given up may not have noticed that
  */
 import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
@@ -36,11 +37,28 @@ export function writeOwnFences({ disk, memberDir }: MemberFolder, texts: readonl
 
 /** Records durably that an operator has chosen this member's history in spite of the fence `text`. */
 export async function overruleFence(folder: MemberFolder, text: string): Promise<void> {
+  await beginTakeover(folder);
+
   const texts = [...(await readOverruledFences(folder)), text].slice(-overruledMax);
   await replaceTextFile(folder.disk, {
     path: `${folder.memberDir}/witness-fence-overruled`,
     text: `${texts.join("\n")}\n`,
   });
+}
+
+/** Records durably that the member's cluster is about to take an old witness from another cluster. */
+export function beginTakeover(folder: MemberFolder): Promise<void> {
+  return replaceTextFile(folder.disk, { path: takeoverPath(folder), text: "" });
+}
+
+/** Returns whether a takeover has begun on this data directory, and has not ended. */
+export async function isTakingOver(folder: MemberFolder): Promise<boolean> {
+  return (await folder.disk.stat(takeoverPath(folder))) !== undefined;
+}
+
+/** Records the end of the takeover. A power cut may undo that. */
+export function endTakeover(folder: MemberFolder): Promise<void> {
+  return folder.disk.remove(takeoverPath(folder));
 }
 
 /** Returns the texts of the fences that an operator has overruled, oldest first. */
@@ -101,6 +119,10 @@ export class FenceMemory {
       if (!(error instanceof DiskError)) throw error;
     });
   }
+}
+
+function takeoverPath({ memberDir }: MemberFolder): string {
+  return `${memberDir}/witness-takeover`;
 }
 
 function isFence(payload: Uint8Array): boolean {

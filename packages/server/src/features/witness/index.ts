@@ -1,6 +1,9 @@
 export { tokenPathIn } from "./clone-guard.ts";
 export {
+  beginTakeover,
+  endTakeover,
   fenceText,
+  isTakingOver,
   overruleFence,
   readOverruledFences,
   readOverruledSurvivors,
@@ -8,7 +11,7 @@ export {
 } from "./fence-files.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
-export { checkClaim, type MissingClaim, showSignOfLife, writeClaim } from "./witness-claim.ts";
+export { type Claim, checkClaim, showSignOfLife, writeClaim } from "./witness-claim.ts";
 export { witnessExtension } from "./witness-extension.ts";
 export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";

@@ -12,30 +12,28 @@ import { announceOverruling, decodeRecord, isOverruled, isOwnedBy, nextFence } f
 import { folderOf, objectName, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
-/** The state of an old witness to which a cluster does not have the claim. */
-export interface MissingClaim {
+/** The state of an old witness, for one cluster. */
+export interface Claim {
   /**
-   * `open`: the cluster may claim it. `fenced`: the cluster of another recovery has. `overruled`: the old members have, in spite of
-   * this cluster's fence.
+   * `held`: the cluster has the claim. `unfenced`: it needs none. `open`: it may claim the witness. `fenced`: the cluster of another
+   * recovery has the claim. `overruled`: the old members have, in spite of this cluster's fence.
    */
-  readonly kind: "open" | "fenced" | "overruled";
+  readonly kind: "held" | "unfenced" | "open" | "fenced" | "overruled";
   /** The payload of the record. */
   readonly payload: Uint8Array;
 }
 
-/** Returns why a cluster lacks the claim to its old witness, or undefined if it has it. Writes nothing. Rejects if a read fails. */
-export async function checkClaim(
-  place: WitnessPlace,
-  { owner, pending }: OldWitness,
-): Promise<MissingClaim | undefined> {
+/** Reads who has the claim to a cluster's old witness. Writes nothing. Rejects if a read fails. */
+export async function checkClaim(place: WitnessPlace, { owner, pending }: OldWitness): Promise<Claim> {
   const payload = await new WitnessRecord(place).read();
   const record = decodeRecord(payload);
-  if (!isFenced(record)) return owner && { kind: "open", payload };
+  if (!isFenced(record)) return { kind: owner === undefined ? "unfenced" : "open", payload };
 
   const wasOverruled = await isOverruled(place, payload);
   const isVoid = !wasOverruled && pending?.voidFences.includes(fenceText(payload)) === true;
-  if (owner === undefined) return wasOverruled ? undefined : { kind: isVoid ? "open" : "fenced", payload };
-  if (isOwnedBy(record, owner)) return wasOverruled ? { kind: "overruled", payload } : undefined;
+  if (owner === undefined && wasOverruled) return { kind: "held", payload };
+  if (owner === undefined) return { kind: isVoid ? "open" : "fenced", payload };
+  if (isOwnedBy(record, owner)) return { kind: wasOverruled ? "overruled" : "held", payload };
 
   const isAccepted = pending?.acceptsLoss === true && (await isFirstToReplace(place, { owner, payload }));
   return { kind: isVoid || isAccepted ? "open" : "fenced", payload };
@@ -62,8 +60,6 @@ export async function writeClaim(
  * that this cluster is running, instead of fencing it unawares. Rejects if the store fails.
  */
 export async function showSignOfLife(place: WitnessPlace): Promise<void> {
-  if (isFenced(decodeRecord(await new WitnessRecord(place).read()))) return;
-
   const name = objectName(place, "token");
   const stored = await place.store.read(name);
   const bytes = new TextEncoder().encode(formatId(place.random.uint64()));

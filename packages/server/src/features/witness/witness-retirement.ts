@@ -1,13 +1,13 @@
 /**
  * Turns the current witness into an old one, which all members keep watching (ADR 0033). That happens when they go on in spite of its
- * fence, and when an operator changes it while it may be fenced.
+ * fence, and when an operator changes it: a member that has missed the change, or an older disk image, would still fence it.
  *
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
 import { isFenced } from "@etcd-ts/raft";
-import { within } from "../../lib/wait.ts";
-import { catchUp, type Member, recordAction } from "../../member/index.ts";
-import type { WitnessSetting } from "../../state/membership/index.ts";
+import { waitMs, within } from "../../lib/wait.ts";
+import { catchUp, type Member, recordAction, type WitnessLink } from "../../member/index.ts";
+import { formatId, type OldWitness, type Retirement, type WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { decodeRecord } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
@@ -15,8 +15,9 @@ import { witnessSections } from "./witness-peers.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
-/** The time in which the witness and the voters must respond before a change. It is well below the default timeout of `etcdctl`. */
+/** The time in which the witness and the voters must respond before a change. Twice that is below the default timeout of `etcdctl`. */
 const inquiryMsMax = 2_000;
+const pollMs = 50;
 
 /** The ways to read and to replace the member's witness. */
 export interface RetirementParts {
@@ -48,28 +49,68 @@ export class WitnessRetirement {
     if (ports.clock.nowMs() >= this.#overrulesAtMs) void this.#overrule(monitor);
   }
 
-  /**
-   * Prepares an operator's change of the witness. The cluster keeps watching the current one if it may be fenced already, or if a voter
-   * may miss the change and fence it later. Rejects if that cannot be recorded.
-   */
-  async beforeChange(): Promise<void> {
+  /** Records the current witness as an old one, before an operator replaces it. Rejects if that fails. */
+  async beforeReplacement(): Promise<void> {
     const monitor = this.#parts.monitor();
-    if (monitor !== undefined && !(await this.#isSafeToDrop(monitor))) await this.#recordAsOld(monitor);
+    if (monitor !== undefined) await this.#retire(monitor);
   }
 
-  /** Returns whether the witness has no fence, and every voter responds. It asks both now, because the last known state may be seconds old. */
-  async #isSafeToDrop(monitor: WitnessMonitor): Promise<boolean> {
+  /**
+   * Removes the witness. The cluster keeps watching it, unless it was read without a fence, and every voter has applied the removal.
+   * Rejects if the removal fails.
+   */
+  async remove(link: WitnessLink): Promise<void> {
+    const monitor = this.#parts.monitor();
+    const isOrderly = monitor !== undefined && (await this.#retire(monitor));
+
+    const failure = await link.remove();
+    if (failure !== undefined) throw failure;
+
+    // If this change fails, the witness is merely watched for longer.
+    if (isOrderly && (await this.#isRemovedEverywhere(monitor.setting.id)))
+      await link.changeOld({ type: "forget", id: monitor.setting.id });
+  }
+
+  /**
+   * Records the witness as an old one, and resolves with whether it was read without a fence and every voter has responded. It asks both
+   * now, because the last known state may be seconds old.
+   */
+  async #retire(monitor: WitnessMonitor): Promise<boolean> {
+    const member = this.#member;
+    const reading = monitor.inspect().then(({ payload }) => isFenced(decodeRecord(payload)));
+    const [hasFence, reports] = await Promise.all([
+      within(member.ports.clock, inquiryMsMax, reading).catch(() => undefined),
+      this.#askVoters(),
+    ]);
+
+    const absentIds = reports.filter(({ isAbsent }) => isAbsent).map(({ id }) => id);
+    const isKnownFenced = hasFence === true || monitor.fence !== undefined;
+    await this.#recordAsOld(monitor, isKnownFenced ? undefined : { index: member.appliedIndex, absentIds });
+    return hasFence === false && !isKnownFenced && absentIds.length === 0;
+  }
+
+  /** Resolves with whether every other voter confirms in time that it no longer uses a witness. Release 1.1 cannot tell, and counts. */
+  async #isRemovedEverywhere(witnessId: bigint): Promise<boolean> {
+    const { clock } = this.#member.ports;
+
+    for (const endMs = clock.nowMs() + inquiryMsMax; clock.nowMs() < endMs; await waitMs(clock, pollMs)) {
+      const reports = await this.#askVoters(endMs - clock.nowMs());
+      if (reports.some(({ isAbsent }) => isAbsent)) return false;
+      if (reports.every(({ inUse }) => inUse !== formatId(witnessId))) return true;
+    }
+    return false;
+  }
+
+  /** Asks every other voter for the ID of the witness that it uses. */
+  #askVoters(timeoutMs = inquiryMsMax): Promise<{ id: bigint; isAbsent: boolean; inUse: string | undefined }[]> {
     const member = this.#member;
     const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
-    const responses = others.map(
-      async ({ id }) => (await member.reportOf(id, witnessSections.last)).state !== "failed",
-    );
-    const reading = monitor.inspect().then(({ payload }) => !isFenced(decodeRecord(payload)));
 
-    const results = await within(member.ports.clock, inquiryMsMax, Promise.all([reading, ...responses])).catch(
-      () => undefined,
-    );
-    return results?.every(Boolean) === true && monitor.fence === undefined;
+    const requests = others.map(async ({ id }) => {
+      const result = await within(member.ports.clock, timeoutMs, member.reportOf(id, witnessSections.last));
+      return { id, isAbsent: result === undefined || result.state === "failed", inUse: result?.value?.id };
+    });
+    return Promise.all(requests);
   }
 
   /**
@@ -99,11 +140,13 @@ export class WitnessRetirement {
   }
 
   /** Makes all members watch the current witness as an old one, and announce there that a void fence is overruled. This needs no store. */
-  async #recordAsOld({ setting: { id, url }, fence }: WitnessMonitor): Promise<void> {
+  async #recordAsOld({ setting: { id, url }, fence }: WitnessMonitor, retirement?: Retirement): Promise<void> {
     const member = this.#member;
     const { membership, cluster } = member;
-    const isSettled = () =>
-      membership.witness?.id !== id || membership.oldWitnesses.some((old) => old.id === id && old.owner === undefined);
+
+    // A record with a `retirement` is left from a change that failed, so it describes other circumstances.
+    const isRecorded = (old: OldWitness) => old.id === id && old.owner === undefined && old.retirement === undefined;
+    const isSettled = () => membership.witness?.id !== id || membership.oldWitnesses.some(isRecorded);
 
     const behind = isSettled() ? undefined : await catchUp(member);
     if (behind !== undefined) throw behind;
@@ -113,7 +156,7 @@ export class WitnessRetirement {
     const pending = voidFences && { mayBeDrill: false, acceptsLoss: false, voidFences };
     const failure = await cluster.witness?.changeOld({
       type: "add",
-      witnesses: [{ id, url, owner: undefined, pending }],
+      witnesses: [{ id, url, owner: undefined, pending, retirement }],
     });
     if (failure !== undefined) throw failure;
   }

@@ -117,6 +117,14 @@ export class Witness implements Service {
     return this.#member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
   }
 
+  /** Whether this member has read a fence in the current witness, and the cluster has yet to record that witness as an old one. */
+  get hasUnrecordedFence(): boolean {
+    const monitor = this.#monitor;
+    return (
+      monitor?.fence !== undefined && !this.#member.membership.oldWitnesses.some(({ id }) => id === monitor.setting.id)
+    );
+  }
+
   /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
   async whyNotReady(): Promise<string | undefined> {
     return this.isInUse ? await this.#readiness.whyNotReady(this.#follow()) : undefined;
@@ -212,11 +220,7 @@ export class Witness implements Service {
 
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
   async remove(): Promise<void> {
-    const link = this.#linkForChange();
-    await this.#retirement.beforeChange();
-
-    const failure = await link.remove();
-    if (failure !== undefined) throw failure;
+    await this.#retirement.remove(this.#linkForChange());
   }
 
   /** Stops watching the old witness that has this folder. Rejects with an `EtcdError`. */
@@ -250,7 +254,7 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
-    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeChange();
+    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeReplacement();
 
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;

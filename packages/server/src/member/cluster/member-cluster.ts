@@ -298,7 +298,7 @@ function isVoter({ local }: MemberCore): boolean {
 /** Returns the inputs that most components of `MemberCluster` have in common. */
 function sharedInputsOf(parts: MemberClusterParts) {
   const { core, raft } = parts;
-  const { memberId, options, counters } = core.local;
+  const { memberId, options, counters, services } = core.local;
   const { membership } = core.state;
   const { heartbeatMs, electionMs } = options;
 
@@ -306,6 +306,7 @@ function sharedInputsOf(parts: MemberClusterParts) {
     ...parts,
     ...core.local.ports,
     counters,
+    services,
     timeoutMs: requestTimeoutMs(options),
     memberId,
     membership,

@@ -14,6 +14,7 @@ import type { Membership, ReadonlyMember } from "../../state/membership/index.ts
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { WitnessLink } from "../raft/witness-link.ts";
+import type { Services } from "../services.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
@@ -29,6 +30,7 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly earlyElection: EarlyElection;
   readonly fence: ExtensionFence;
   readonly witness: WitnessLink;
+  readonly services: Pick<Services, "writePause">;
   /** Called when a peer reports that this member was removed. */
   onRemoved(): void;
 }
@@ -46,7 +48,7 @@ export class MemberPeers implements PeerReceiver {
   handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   filter: MessageFilter | undefined;
   readonly #parts: MemberPeersParts;
-  readonly #admits = (message: Message) => !this.#isForeignProposal(message) && (this.filter?.admits(message) ?? true);
+  readonly #admits = (message: Message) => !this.#isUnwantedProposal(message) && (this.filter?.admits(message) ?? true);
 
   constructor(parts: MemberPeersParts) {
     this.#parts = parts;
@@ -113,12 +115,13 @@ export class MemberPeers implements PeerReceiver {
   }
 
   /**
-   * Returns whether a message carries proposals from a sender that is not in the member list, such as a member that has joined a
-   * clone of this cluster. A real member is never mistaken for one: it forwards proposals only after it has heard from the leader,
-   * so the leader has already applied its addition.
+   * Returns whether a message carries proposals while writes are paused, or from a sender that is not in the member list, such as a
+   * member that has joined a clone of this cluster. A real member is never mistaken for one: it forwards proposals only after it has
+   * heard from the leader, so the leader has already applied its addition.
    */
-  #isForeignProposal({ type, from }: Message): boolean {
+  #isUnwantedProposal({ type, from }: Message): boolean {
+    const { membership, services } = this.#parts;
     const isProposal = type === MessageType.prop || type === forwardTypes.forward;
-    return isProposal && this.#parts.membership.member(from) === undefined;
+    return isProposal && (services.writePause !== undefined || membership.member(from) === undefined);
   }
 }

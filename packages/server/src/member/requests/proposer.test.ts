@@ -33,6 +33,7 @@ function fixture({ countMax = 10, applyLag = 0, entryBytesMax = Number.POSITIVE_
         },
       },
       commitScheduler: { overloaded: false },
+      services: { writePause: undefined },
       repeats: { inc() {} },
     },
     { timeoutMs: 1000, countMax, entryBytesMax },

@@ -1,7 +1,7 @@
 /**
  * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
- * one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that the log proves lost returns
- * to the queue, with its original request IDs and deadlines (ADR 0035).
+ * one fsync. Proposals stay queued while there is no leader, backend commits are lagging, or writes are paused. A batch that the log proves
+ * lost returns to the queue, with its original request IDs and deadlines (ADR 0035).
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
@@ -13,6 +13,7 @@ import type { AppliedResponses, RequestField } from "../../state/apply/index.ts"
 import type { TimedOutRequest } from "../election/leader-history.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { LeaderView, ReplicatedLog, Submission } from "../replicated-log.ts";
+import type { Services } from "../services.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
@@ -62,6 +63,7 @@ export interface ProposerParts {
   readonly lifetime: Lifetime;
   readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
+  readonly services: Pick<Services, "writePause">;
   /** Records the latency of v3 requests that time out. */
   readonly responseTimes: Pick<RequestTimes, "observe">;
   /** Counts the proposals that are submitted again. */
@@ -181,8 +183,9 @@ export class Proposer {
   /** Submits the queue in batches. Whatever the log does not accept stays queued, in order. */
   #flush(): void {
     this.#isScheduled = false;
-    const { clock, replicatedLog, leader, commitScheduler } = this.#parts;
+    const { clock, replicatedLog, leader, commitScheduler, services } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
+    if (services.writePause !== undefined) return;
 
     const queue = this.#queue;
     const isLate = clock.nowMs() - this.#queuedSinceMs > promptMs;

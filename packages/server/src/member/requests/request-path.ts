@@ -70,8 +70,9 @@ export class RequestPath {
 
     const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
     const responseTimes = declareResponseTimes(metrics);
+    const repeats = counters.proposalsRepeated;
     this.proposer = new Proposer(
-      { clock, replicatedLog, lifetime, leader, commitScheduler, responseTimes, repeats: counters.proposalsRepeated },
+      { clock, replicatedLog, lifetime, leader, commitScheduler, services, responseTimes, repeats },
       { ...limits, entryBytesMax: options.maxRequestBytes },
     );
     this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: local.session }, limits);

@@ -40,6 +40,7 @@ export {
   type OldWitnessChange,
   oldWitnessConfChange,
   type PendingClaim,
+  type Retirement,
 } from "./old-witness.ts";
 export { canAddVoter, canPromote, canRemoveVoter } from "./quorum-safety.ts";
 export { clusterIdOf, decodeMembers, encodeMembers, findSelf, type OwnView } from "./remote-members.ts";

@@ -15,8 +15,13 @@ const witness: OldWitness = {
   url: "s3://b/ü",
   owner: { survivorId: 2n ** 63n, nonce: 7 },
   pending,
+  retirement: undefined,
 };
 const { id } = witness;
+
+function retired(index: number, absentIds: bigint[] = []): OldWitness {
+  return { ...witness, id: BigInt(index), owner: undefined, pending: undefined, retirement: { index, absentIds } };
+}
 
 function start() {
   const backend = new MemoryBackend();
@@ -26,7 +31,7 @@ function start() {
 
 test("each change survives its log entry, in which release 1.1 sees only an update of member 0", () => {
   const changes: OldWitnessChange[] = [
-    { type: "add", witnesses: [witness, { ...witness, id: 5n, owner: undefined, pending: undefined }] },
+    { type: "add", witnesses: [witness, retired(5, [2n ** 63n, 1n])] },
     { type: "claimed", id },
     { type: "forget", id },
     { type: "clear" },
@@ -85,4 +90,14 @@ test("a late confirmation of its claim does not bring back a witness that was fo
 
   membership.applyOldWitness({ type: "clear" });
   assert.deepEqual(open().oldWitnesses, []);
+});
+
+test("of the witnesses that were changed with all voters present, only the last four are kept", () => {
+  const { open, membership } = start();
+  const later = [4, 5, 6, 7].map((index) => retired(index));
+  membership.applyOldWitness({ type: "add", witnesses: [retired(1, [9n]), retired(2), retired(3)] });
+  membership.applyOldWitness({ type: "claimed", id: 2n });
+  for (const one of later) open().applyOldWitness({ type: "add", witnesses: [one] });
+
+  assert.deepEqual(new Set(open().oldWitnesses.map((one) => one.id)), new Set([1n, 2n, 4n, 5n, 6n, 7n]));
 });

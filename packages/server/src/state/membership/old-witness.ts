@@ -1,6 +1,6 @@
 /**
- * The witnesses that quorum recoveries have fenced (ADR 0033). Such a witness records which history was chosen. It is replicated state
- * on both sides, so that every member can defend its cluster's history there, and stops if another was chosen.
+ * The witnesses that quorum recoveries have fenced, or may fence (ADR 0033). Such a witness records which history was chosen. It is
+ * replicated state on both sides, so that every member can defend its cluster's history there, and stops if another was chosen.
  *
  * A change is JSON in an update of member 0, which Go etcd and earlier releases reject without effect. Each old witness is stored in
  * bucket `members_removed`, so those releases treat it as a removed member, and every restore discards it.
@@ -9,6 +9,9 @@ import { type ConfChange, ConfChangeType } from "@etcd-ts/raft";
 import { formatId, parseId } from "./ids.ts";
 import { decodeJson, encodeJson, fieldsOf } from "./json-fields.ts";
 import { settingOf, type WitnessSetting } from "./witness-setting.ts";
+
+/** How many witnesses that were changed with all voters present are kept. Only a recovery on an older disk image can fence one. */
+const orderlyMax = 4;
 
 /** The values that identify the fences of one recovered cluster, whichever of its members writes them. */
 export interface FenceOwner {
@@ -27,15 +30,28 @@ export interface PendingClaim {
   readonly voidFences: readonly string[];
 }
 
+/** The circumstances in which an operator has replaced or removed a witness. */
+export interface Retirement {
+  /** The applied index at that time. */
+  readonly index: number;
+  /** The voters that did not respond, and so may have missed the change. */
+  readonly absentIds: readonly bigint[];
+}
+
 /** A witness that a quorum recovery has fenced, or may have. A cluster claims it with its own fence, or by overruling the one that it has. */
 export interface OldWitness extends WitnessSetting {
   /** The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead. */
   readonly owner: FenceOwner | undefined;
   /** Undefined once the claim is known to be written. */
   readonly pending: PendingClaim | undefined;
+  /** Set only until the witness is known to have a fence. */
+  readonly retirement?: Retirement | undefined;
 }
 
-/** A change of the old witnesses. `add` also replaces, `claimed` ends a pending claim, and `clear` forgets all of them in a drill. */
+/**
+ * A change of the old witnesses. `add` also replaces, `claimed` records that the cluster has the claim to a fenced witness, and `clear`
+ * forgets all of them in a drill.
+ */
 export type OldWitnessChange =
   | { readonly type: "add"; readonly witnesses: readonly OldWitness[] }
   | { readonly type: "claimed" | "forget"; readonly id: bigint }
@@ -50,9 +66,11 @@ export function storageIdOf({ id }: OldWitness): bigint {
 export function changeOldWitnesses(witnesses: readonly OldWitness[], change: OldWitnessChange): readonly OldWitness[] {
   switch (change.type) {
     case "add":
-      return [...new Map([...witnesses, ...change.witnesses].map((one) => [one.id, one])).values()];
+      return withinLimit([...new Map([...witnesses, ...change.witnesses].map((one) => [one.id, one])).values()]);
     case "claimed":
-      return witnesses.map((one) => (one.id === change.id ? { ...one, pending: undefined } : one));
+      return witnesses.map((one) =>
+        one.id === change.id ? { ...one, pending: undefined, retirement: undefined } : one,
+      );
     case "forget":
       return witnesses.filter(({ id }) => id !== change.id);
     case "clear":
@@ -60,6 +78,15 @@ export function changeOldWitnesses(witnesses: readonly OldWitness[], change: Old
     default:
       return change satisfies never;
   }
+}
+
+/** Drops the earliest witnesses that were changed with all voters present, beyond `orderlyMax`. */
+function withinLimit(witnesses: readonly OldWitness[]): readonly OldWitness[] {
+  const excess = witnesses
+    .filter(({ retirement }) => retirement?.absentIds.length === 0)
+    .sort((a, b) => b.retirement!.index - a.retirement!.index || Number(b.id - a.id))
+    .slice(orderlyMax);
+  return witnesses.filter((one) => !excess.includes(one));
 }
 
 /** Returns the value to store for an old witness. */
@@ -97,18 +124,34 @@ export function decodeOldWitnessChange(context: Uint8Array): OldWitnessChange | 
   return (type === "claimed" || type === "forget") && id !== undefined ? { type, id } : undefined;
 }
 
-function witnessFields({ id, url, owner, pending }: OldWitness): object {
-  return { id: formatId(id), url, survivor: owner && formatId(owner.survivorId), nonce: owner?.nonce, pending };
+function witnessFields({ id, url, owner, pending, retirement }: OldWitness): object {
+  return {
+    id: formatId(id),
+    url,
+    survivor: owner && formatId(owner.survivorId),
+    nonce: owner?.nonce,
+    pending,
+    retirement: retirement && { index: retirement.index, absent: retirement.absentIds.map(formatId) },
+  };
 }
 
 function witnessOf(fields: Record<string, unknown>): OldWitness | undefined {
-  const { survivor, nonce, pending } = fields;
+  const { survivor, nonce, pending, retirement } = fields;
   const setting = settingOf(fields);
   if (setting === undefined) return undefined;
 
   const survivorId = parseId(String(survivor));
-  const owner = survivorId === undefined ? undefined : { survivorId, nonce: Number(nonce) };
-  return { ...setting, owner, pending: pending === undefined ? undefined : pendingOf(fieldsOf(pending)) };
+  return {
+    ...setting,
+    owner: survivorId === undefined ? undefined : { survivorId, nonce: Number(nonce) },
+    pending: pending === undefined ? undefined : pendingOf(fieldsOf(pending)),
+    retirement: retirement === undefined ? undefined : retirementOf(fieldsOf(retirement)),
+  };
+}
+
+function retirementOf({ index, absent }: Record<string, unknown>): Retirement {
+  const absentIds = Array.isArray(absent) ? absent.flatMap((id) => parseId(String(id)) ?? []) : [];
+  return { index: Number(index) || 0, absentIds };
 }
 
 function pendingOf({ mayBeDrill, acceptsLoss, voidFences }: Record<string, unknown>): PendingClaim {

@@ -1,0 +1,62 @@
+/**
+ * Pauses a member's writes after an operator has chosen its history over that of a cluster which may still run (ADR 0033). That cluster
+ * stops only at its next read of the old witness, and the two must not commit at the same time.
+ *
+ * Invariant: the file `member/witness-takeover` exists from the operator's decision until the end of the pause, so a restart repeats it.
+ */
+import type { doctorpb } from "@etcd-ts/proto";
+import { type Member, memberPaths, type Service } from "../../member/index.ts";
+import { endTakeover, type Witness } from "../witness/index.ts";
+import { signOfLifeMs } from "./consult-witness.ts";
+import type { OldWitnesses } from "./old-witnesses.ts";
+
+const reason = `writes are paused until a cluster with another history has had ${signOfLifeMs / 1000} s to find out that it was given up`;
+
+/** The services that know whether the cluster has claimed its witnesses. */
+interface PauseParts {
+  readonly witness: Pick<Witness, "hasUnrecordedFence">;
+  readonly oldWitnesses: Pick<OldWitnesses, "claimedMs">;
+}
+
+/** The pause of one member. It ends `signOfLifeMs` after the election of a leader, or after the last claim if that is later. */
+export class WritePause implements Service {
+  writePause: string | undefined = reason;
+  readonly #member: Member;
+  readonly #parts: PauseParts;
+  /** The time from which `signOfLifeMs` counts. */
+  #sinceMs: number;
+
+  constructor(member: Member, parts: PauseParts) {
+    this.#member = member;
+    this.#parts = parts;
+    this.#sinceMs = member.ports.clock.nowMs();
+  }
+
+  /** The pause as a problem for `doctor`, while it lasts. */
+  get problems(): doctorpb.Problem[] {
+    const message = `${reason}. They resume that long after the election of a leader`;
+    return this.writePause === undefined ? [] : [{ message, command: "", loses: "", isCritical: false }];
+  }
+
+  start(): void {
+    this.#member.ports.log.warn(reason);
+  }
+
+  tick(): void {
+    if (this.writePause === undefined) return;
+
+    const { leaderId, ports, options } = this.#member;
+    const { clock, disk, log } = ports;
+    const { witness, oldWitnesses } = this.#parts;
+
+    const cannotClaim = leaderId === 0n || witness.hasUnrecordedFence;
+    this.#sinceMs = Math.max(this.#sinceMs, cannotClaim ? clock.nowMs() : oldWitnesses.claimedMs);
+    if (clock.nowMs() < this.#sinceMs + signOfLifeMs) return;
+
+    this.writePause = undefined;
+    log.info("writes have resumed");
+    endTakeover({ disk, memberDir: memberPaths(options).member }).catch((error: Error) =>
+      log.warn("failed to record the end of the pause, so the next start repeats it", { error: error.message }),
+    );
+  }
+}
