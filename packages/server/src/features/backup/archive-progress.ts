@@ -1,5 +1,13 @@
 /** Tracks the objects of a timeline, from listings and from this member's uploads. */
-import type { ArchivePoint, CheckpointInfo, Heartbeat, SegmentInfo, Timeline } from "./archive/index.ts";
+import {
+  type ArchivePoint,
+  type CheckpointInfo,
+  type Heartbeat,
+  type Overlap,
+  overlapsOf,
+  type SegmentInfo,
+  type Timeline,
+} from "./archive/index.ts";
 
 /** Tracks the end of a timeline, and the newest point that has an unbroken chain of segments from a checkpoint. */
 export class ArchiveProgress {
@@ -11,8 +19,8 @@ export class ArchiveProgress {
   restorable: ArchivePoint | undefined;
   /** The names of the segments that lead from the newest checkpoint to `restorable`. */
   chain: string[] = [];
-  /** The neighboring segments after the newest checkpoint that have entries in common, as of the last full listing. */
-  overlaps: (readonly [SegmentInfo, SegmentInfo])[] = [];
+  /** The overlaps among the segments that end at the newest checkpoint or later, as of the last full listing. */
+  overlaps: readonly Overlap[] = [];
   /** The heartbeat that caused the last full listing. */
   #listedFor: Heartbeat | undefined;
   /** False until the timeline has been listed once. */
@@ -76,15 +84,17 @@ export class ArchiveProgress {
     found.checkpoints = await this.timeline.checkpoints();
     found.restorable = found.checkpoints.at(-1);
 
+    const listed: SegmentInfo[] = [];
     // A checkpoint can be ahead of the segments, so search from each checkpoint in turn, newest first, until a segment is found.
     for (const index of [...found.checkpoints.map((checkpoint) => checkpoint.index).reverse(), 0]) {
       for await (const segment of this.timeline.segments(index)) {
-        found.#noteOverlap(segment);
+        listed.push(segment);
         found.add(segment);
       }
       if (found.tail !== undefined) break;
     }
 
+    found.overlaps = overlapsOf(listed.filter(({ index }) => index >= (found.checkpoints.at(-1)?.index ?? 0)));
     Object.assign(this, found, { isKnown: true });
     this.#listedFor = cause ?? this.#listedFor;
   }
@@ -97,11 +107,5 @@ export class ArchiveProgress {
     if (segment.firstIndex > restorable.index + 1) return;
     this.restorable = segment;
     this.chain.push(segment.name);
-  }
-
-  #noteOverlap(segment: SegmentInfo): void {
-    const { tail, checkpoints } = this;
-    const isRestored = tail !== undefined && tail.index > (checkpoints.at(-1)?.index ?? 0);
-    if (isRestored && segment.firstIndex <= tail.index) this.overlaps.push([tail, segment]);
   }
 }

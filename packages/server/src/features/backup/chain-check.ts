@@ -9,8 +9,11 @@ import {
   ArchiveError,
   type CheckpointInfo,
   checkParts,
-  fingerprintOf,
+  describeConflict,
+  findConflict,
+  intactSegmentsOf,
   isArchiveDamage,
+  type Overlap,
   partName,
   type SegmentInfo,
 } from "./archive/index.ts";
@@ -31,7 +34,7 @@ export class ChainCheck {
   #base:
     | { readonly checkpoint: CheckpointInfo; partCount: number; next: number; damage: string | undefined }
     | undefined;
-  /** The pairs of overlapping segments that were found to agree. */
+  /** The pairs of overlapping segments that were found not to affect a restore from that checkpoint. */
   #compared = new Set<string>();
   #listAtMs = 0;
   #downloadAtMs = 0;
@@ -69,10 +72,11 @@ export class ChainCheck {
 
     const isNew = checkpoint.name !== this.#base?.checkpoint.name;
     const base = isNew ? { checkpoint, partCount: 0, next: 0, damage: undefined } : this.#base!;
+    if (isNew) this.#compared.clear();
     try {
       if (isNew || nowMs >= this.#listAtMs) {
         base.partCount = await this.#checkManifests(checkpoint);
-        await this.#checkOverlaps();
+        await this.#checkOverlaps(checkpoint);
         this.#listAtMs = nowMs + (3 + progress.chain.length / namesPerList) * intervalsPerList * options.intervalMs;
       } else if (base.damage === undefined && nowMs >= this.#downloadAtMs) {
         const { length } = await progress.timeline.store.get(this.#nameAt(base, base.next));
@@ -108,20 +112,16 @@ export class ChainCheck {
     return partCount;
   }
 
-  /** Throws an `ArchiveError` if two segments have different entries at one index. A restore could then follow the wrong one. */
-  async #checkOverlaps(): Promise<void> {
+  /** Throws an `ArchiveError` if segments of different histories make a restore from `checkpoint` ambiguous. */
+  async #checkOverlaps({ index: afterIndex }: CheckpointInfo): Promise<void> {
     const { timeline, overlaps } = this.#progress;
+    // Damage after the checkpoint is reported, because the segment that replaces it in a restore may be of another history.
+    const read = (segment: SegmentInfo) =>
+      segment.index > afterIndex ? timeline.read(segment) : intactSegmentsOf(timeline)(segment);
 
-    for (const [left, right] of overlaps.filter((pair) => !this.#compared.has(keyOf(pair)))) {
-      const first = await timeline.read(left);
-      const second = await timeline.read(right);
-      const differs = second.entries.some((entry) => {
-        const other = first.entries[entry.index - left.firstIndex];
-        return other !== undefined && fingerprintOf(other) !== fingerprintOf(entry);
-      });
-      if (differs) throw new ArchiveError(`objects ${left.name} and ${right.name} belong to different histories`);
-      this.#compared.add(keyOf([left, right]));
-    }
+    const unchecked = overlaps.filter((overlap) => !this.#compared.has(keyOf(overlap)));
+    const conflict = await findConflict(unchecked, { afterIndex }, read);
+    if (conflict !== undefined) throw new ArchiveError(describeConflict(conflict));
     this.#compared = new Set(overlaps.map(keyOf));
   }
 
@@ -131,6 +131,6 @@ export class ChainCheck {
   }
 }
 
-function keyOf([left, right]: readonly [SegmentInfo, SegmentInfo]): string {
+function keyOf([left, right]: Overlap): string {
   return `${left.name} ${right.name}`;
 }

@@ -7,13 +7,20 @@ import { forgetRefused } from "../../member/index.ts";
 import { buckets, ObjectStoreError } from "../../ports/index.ts";
 import { indexMarkerPath, namespaces, v2Methods } from "../../state/v2/index.ts";
 import {
+  ArchiveDivergenceError,
   ArchiveError,
   type ArchiveTarget,
   type CheckpointInfo,
+  type Conflict,
+  describeConflict,
   describePoint,
+  findConflict,
+  intactSegmentsOf,
   isArchiveDamage,
   isPruned,
+  listOverlaps,
   locateTarget,
+  type Overlap,
   type RestorePlan,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
@@ -29,7 +36,7 @@ const attemptsMax = 10;
 /**
  * Loads the newest intact checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
  * the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the newest
- * restorable point before that object.
+ * restorable point before that object. It also throws if the result depends on entries on which two segments disagree.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -47,26 +54,95 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
   }
 }
 
+/** A replay, the checkpoint that it started from, and the reason why a newer checkpoint could not be loaded. */
+interface Loaded {
+  readonly replay: Replay;
+  readonly checkpoint: CheckpointInfo;
+  readonly damage: Error | undefined;
+}
+
+/** The damage that stopped a replay, if any, and the comparison of the segments after its checkpoint. */
+interface Outcome {
+  readonly error: Error | undefined;
+  readonly overlaps: readonly Overlap[];
+  /** The earliest conflict after the checkpoint. It can lie beyond the replay's point only if `error` is set. */
+  readonly conflict: Conflict | undefined;
+}
+
 async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
-  const { replay, damage } = await loadIntact(parts, plan);
+  const { timeline } = plan;
+  const loaded = await loadIntact(parts, plan);
+  const { replay, checkpoint, damage } = loaded;
   try {
-    const shortfall = await advance(replay, plan, target);
+    let error: Error | undefined;
+    const shortfall = await advance(replay, plan, target).catch((thrown: unknown) => {
+      if (!isArchiveDamage(thrown)) throw thrown;
+      error = thrown;
+      return undefined;
+    });
+
+    // List after the replay, so that the listing includes every segment that was replayed.
+    const overlaps = await listOverlaps(timeline, checkpoint.index);
+    const range = { afterIndex: checkpoint.index, throughIndex: error === undefined ? replay.point.index : undefined };
+    const conflict = await findConflict(overlaps, range, intactSegmentsOf(timeline));
+    if (error !== undefined || conflict !== undefined) throw await refusal(plan, loaded, { error, overlaps, conflict });
+
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {
     replay.close();
-    if (!isArchiveDamage(error)) throw error;
-
     // Another attempt replaces the store's content, so wait until all commits have finished.
-    await replay.commit();
-    const problems = [...new Set([damage ?? error, error])].map(({ message }) => message).join(", and ");
-    const { point } = replay;
-    throw new ArchiveError(
-      `${problems}. The newest restorable point before that is ${describePoint(point)}: pass --to-revision ${point.revision}`,
+    if (isArchiveDamage(error)) await replay.commit();
+    throw error;
+  }
+}
+
+/** Returns the error for a replay that has failed or is ambiguous. It suggests only points that are not ambiguous. */
+async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Promise<ArchiveError> {
+  const { replay, checkpoint, damage } = loaded;
+  const { error, overlaps, conflict } = outcome;
+  const { point } = replay;
+  const flagsFor = (index: number) => `--timeline ${plan.timeline.path} --to-index ${index}`;
+  const listOf = (problem: string | undefined) =>
+    [...new Set([damage?.message, problem])].filter(Boolean).join(", and ");
+
+  const crossed = conflict !== undefined && conflict.safeIndex < point.index ? conflict : undefined;
+  if (crossed === undefined && !(error instanceof ArchiveDivergenceError)) {
+    // A revision can extend past the point, and so into a conflict.
+    const flags = conflict === undefined ? `--to-revision ${point.revision}` : flagsFor(point.index);
+    return new ArchiveError(
+      `${listOf(error?.message)}. The newest restorable point before that is ${describePoint(point)}: pass ${flags}`,
     );
   }
+
+  // Without two segments to compare, the histories may have parted anywhere after the checkpoint.
+  const safeIndex = crossed?.safeIndex ?? checkpoint.index;
+  const next = await nextUnambiguous(plan, { overlaps, afterIndex: safeIndex });
+  const later =
+    next === undefined
+      ? "No later snapshot can be used yet"
+      : `Points from the snapshot at ${describePoint(next)} on can be restored too: for that snapshot, pass ${flagsFor(next.index)}`;
+  return new ArchiveError(
+    `${listOf(crossed === undefined ? error?.message : describeConflict(crossed))}. Both sides of a split cluster have uploaded, ` +
+      `so the target may have the other side's changes. For the last point that is not in doubt, pass ${flagsFor(safeIndex)}. ${later}`,
+  );
+}
+
+/** Returns the first checkpoint after `afterIndex` that the restore has not tried, and from which a replay can continue. */
+async function nextUnambiguous(
+  { timeline, checkpoints: tried }: RestorePlan,
+  { overlaps, afterIndex }: { readonly overlaps: readonly Overlap[]; readonly afterIndex: number },
+): Promise<CheckpointInfo | undefined> {
+  for (const checkpoint of await timeline.checkpoints()) {
+    const { index, name } = checkpoint;
+    if (index <= afterIndex || tried.some((other) => other.name === name)) continue;
+
+    const range = { afterIndex: index, throughIndex: index + 1 };
+    if ((await findConflict(overlaps, range, intactSegmentsOf(timeline))) === undefined) return checkpoint;
+  }
+  return undefined;
 }
 
 /** Replays up to the target. Returns a warning if the archive may lack some changes that precede the target. */
@@ -81,6 +157,8 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
       throw new ArchiveError(`no object in ${timeline.path}/segments/ holds ${absent}`);
     }
   } catch (error) {
+    if (error instanceof ArchiveDivergenceError) throw error;
+
     const isAtRevision = replay.point.revision === toRevision && replay.state.store.currentRevision === toRevision;
     if (!isArchiveDamage(error) || !isAtRevision || (await isPruned(timeline, firstCheckpointOf(plan)))) throw error;
     return `${error.message}. Later changes to users, leases and v2 keys at revision ${toRevision}, if any, are left out`;
@@ -99,14 +177,11 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
   return `timeline ${timeline.path} is known to be complete only up to ${known}. Changes between then and ${wanted}, if any, are not restored`;
 }
 
-async function loadIntact(
-  parts: ReplayParts,
-  { checkpoints }: RestorePlan,
-): Promise<{ replay: Replay; damage: Error | undefined }> {
+async function loadIntact(parts: ReplayParts, { checkpoints }: RestorePlan): Promise<Loaded> {
   let damage: Error | undefined;
   for (const checkpoint of checkpoints) {
     try {
-      return { replay: await Replay.load(parts, checkpoint), damage };
+      return { replay: await Replay.load(parts, checkpoint), checkpoint, damage };
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;
       damage ??= error;

@@ -13,9 +13,14 @@ import {
   ArchiveGapError,
   type ArchivePoint,
   type CheckpointInfo,
+  describeConflict,
   describePoint,
+  findConflict,
+  intactSegmentsOf,
   isArchiveDamage,
   isPruned,
+  listOverlaps,
+  type Overlap,
   type Timeline,
   type TimelineOverview,
 } from "./archive/index.ts";
@@ -64,7 +69,7 @@ const listingsMax = 10;
 
 /**
  * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an `ArchiveError` that lists
- * all faults and the newest restorable point.
+ * all faults and the newest restorable point. Segments of different histories are a fault, even if a later checkpoint follows them.
  */
 export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
   const { timeline } = overview;
@@ -87,9 +92,10 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
 
 /** Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of later ones. */
 async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: TimelineOverview): Promise<Checked[]> {
+  const overlaps = await listOverlaps(timeline, checkpoints[0]?.index ?? 0);
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {
-    const stretch = { timeline, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const stretch = { timeline, overlaps, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
     const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
     const isIntact = result.faults.length === 0 && result.gap === undefined;
     if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
@@ -100,6 +106,7 @@ async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: Time
 
 interface Stretch {
   readonly timeline: Timeline;
+  readonly overlaps: readonly Overlap[];
   readonly checkpoint: CheckpointInfo;
   readonly next: CheckpointInfo | undefined;
   readonly end: ArchivePoint;
@@ -107,7 +114,8 @@ interface Stretch {
   readonly before: Reached | undefined;
 }
 
-async function check(parts: RestoreParts, { timeline, checkpoint, next, end, before }: Stretch): Promise<Checked> {
+async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
+  const { timeline, overlaps, checkpoint, next, end, before } = stretch;
   const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
   let replay: Replay | undefined;
   try {
@@ -116,8 +124,18 @@ async function check(parts: RestoreParts, { timeline, checkpoint, next, end, bef
       result.isCompared = true;
       result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));
     }
-    await replay.advance({ toIndex: next?.index }, (next ?? end).index);
-    if (next !== undefined && replay.point.index < next.index)
+
+    const range = { afterIndex: checkpoint.index, throughIndex: next?.index };
+    const conflict = await findConflict(overlaps, range, intactSegmentsOf(timeline));
+    if (conflict !== undefined) {
+      const until = next === undefined ? "" : ` and before the snapshot at ${describePoint(next)}`;
+      result.faults.push(
+        `${describeConflict(conflict)}: nothing after index ${conflict.safeIndex}${until} can be restored`,
+      );
+    }
+
+    await replay.advance({ toIndex: conflict?.safeIndex ?? next?.index }, (next ?? end).index);
+    if (conflict === undefined && next !== undefined && replay.point.index < next.index)
       throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
   } catch (error) {
     if (!isArchiveDamage(error)) throw error;
@@ -176,9 +194,11 @@ async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty
   const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
   let newest = reached?.point;
   if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
+    const overlaps = await listOverlaps(timeline, base.index);
+    const conflict = await findConflict(overlaps, { afterIndex: base.index }, intactSegmentsOf(timeline));
     await parts.withStore(async (backend) => {
       const replay = await Replay.load({ ...parts, backend, timeline }, base).catch(() => undefined);
-      await replay?.advance({}, end.index).catch(() => {});
+      await replay?.advance({ toIndex: conflict?.safeIndex }, end.index).catch(() => {});
       replay?.close();
       if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
     });

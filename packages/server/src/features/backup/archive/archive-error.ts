@@ -12,6 +12,11 @@ export class ArchiveGapError extends ArchiveError {
   override readonly name = "ArchiveGapError";
 }
 
+/** Thrown if a segment continues another history than the entries before it. It does not show where the two histories parted. */
+export class ArchiveDivergenceError extends ArchiveError {
+  override readonly name = "ArchiveDivergenceError";
+}
+
 /** Returns whether an error is caused by the content of the archive, as opposed to an outage or a bug. */
 export function isArchiveDamage(error: unknown): error is Error {
   return error instanceof ArchiveError || (error instanceof ObjectStoreError && error.failure !== "unavailable");

@@ -1,4 +1,10 @@
-export { ArchiveError, ArchiveGapError, describePoint, isArchiveDamage } from "./archive-error.ts";
+export {
+  ArchiveDivergenceError,
+  ArchiveError,
+  ArchiveGapError,
+  describePoint,
+  isArchiveDamage,
+} from "./archive-error.ts";
 export {
   type ArchiveLocation,
   type FolderLocation,
@@ -37,6 +43,15 @@ export {
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
+export {
+  type Conflict,
+  describeConflict,
+  findConflict,
+  intactSegmentsOf,
+  listOverlaps,
+  type Overlap,
+  overlapsOf,
+} from "./overlaps.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {

@@ -1,12 +1,13 @@
 /**
  * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`. Segments may
- * overlap, because two members can upload at the same time during a leader change. Their common entries are equal.
+ * overlap, because two members can upload at the same time during a leader change. Their common entries are equal, unless
+ * the cluster was split (see `overlaps.ts`).
  */
 
 import type { Entry } from "@etcd-ts/raft";
 import { required } from "../../../lib/assert.ts";
 import type { ObjectStore } from "../../../ports/index.ts";
-import { ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
+import { ArchiveDivergenceError, ArchiveError, ArchiveGapError, isArchiveDamage } from "./archive-error.ts";
 import { type CheckpointManifest, readContent, readManifest } from "./checkpoint.ts";
 import { listObjects } from "./list-objects.ts";
 import {
@@ -148,7 +149,7 @@ function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo
 
   const fingerprint = known > 0 ? fingerprintOf(entries[known - 1]!) : previous?.fingerprint;
   if (fingerprint !== undefined && at.fingerprint !== undefined && fingerprint !== at.fingerprint) {
-    throw new ArchiveError(
+    throw new ArchiveDivergenceError(
       `object ${segment.name} belongs to a history that has diverged at or before entry ${at.index}`,
     );
   }

@@ -1,0 +1,194 @@
+/** Tests restore, verify and the uploader on a timeline to which both sides of a split cluster have uploaded. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Entry } from "@etcd-ts/raft";
+import { put } from "../../member/testing/index.ts";
+import { type SegmentInfo, type Stamp, Timeline } from "../backup/archive/index.ts";
+import { FakeHost, MemoryArchive } from "../testing/index.ts";
+
+const hourMs = 3_600_000;
+
+/** An archive that records the operations on its segments. */
+class CountingArchive extends MemoryArchive {
+  operations: string[] = [];
+
+  override connect() {
+    const store = super.connect();
+    store.intercept = async ({ kind, name }, act) => {
+      if (name.includes("/segments/")) this.operations.push(kind);
+      return act();
+    };
+    return store;
+  }
+}
+
+async function fixture() {
+  const host = new FakeHost();
+  const archive = new CountingArchive();
+  host.backup = () => ({ store: archive.connect(), intervalMs: 100, snapshotIntervalMs: hourMs, retentionMs: hourMs });
+  const member = await host.start();
+  await host.done((done) => void member.published().then(() => done(), done));
+  const settle = () => host.until(() => member.backupStatus()!.newestRestorable?.index === member.appliedIndex);
+  await settle();
+  const timeline = new Timeline(archive.connect(), (await archive.timelines())[0]!.timeline.path);
+
+  /** Writes `count` segments of one entry each, and returns the last. */
+  async function write(count = 1): Promise<SegmentInfo> {
+    for (let i = 0; i < count; i++) await put(host, member, `key${member.appliedIndex}`).then(settle);
+    return (await timeline.lastSegment(0))!;
+  }
+
+  /** Uploads the entries from `first` to `last` again as one segment. Those from `split` up to before `rejoin` get another term. */
+  async function repeat(range: { first: number; last: number; split: number; rejoin?: number }): Promise<SegmentInfo> {
+    const { first, last, split, rejoin = last + 1 } = range;
+    const isOther = ({ index }: Entry) => split <= index && index < rejoin;
+    const entries: Entry[] = [];
+    const stamps: Stamp[] = [];
+    for await (const run of timeline.entriesAfter({ index: first - 1 })) {
+      if (run.segment.index > last) break;
+      entries.push(...run.entries.map((entry) => ({ ...entry, term: entry.term + Number(isOther(entry)) })));
+      stamps.push(...run.stamps.map((stamp) => ({ ...stamp, timeMs: stamp.timeMs - 1 })));
+    }
+    return await timeline.append({ previous: undefined, entries, stamps }, stamps.at(-1)!.revision);
+  }
+
+  /** Lets the uploader list the timeline twice, and returns the number of snapshots afterwards. */
+  async function idle(): Promise<number> {
+    const endMs = host.clock.nowMs() + 25_000;
+    await host.until(() => host.clock.nowMs() >= endMs);
+    return archive.names(".checkpoint").length;
+  }
+
+  /** Returns the message with which a restore fails, and the indexes that it suggests. Checks that each can be restored. */
+  async function refused(target = {}): Promise<{ message: string; indexes: number[] }> {
+    const { message } = await archive.restore(target).then(
+      () => assert.fail("the restore succeeded"),
+      (error: Error) => error,
+    );
+    assert.doesNotMatch(message, /--to-revision/);
+
+    const indexes: number[] = [];
+    for (const [, path, index] of message.matchAll(/--timeline (\S+) --to-index (\d+)/g))
+      indexes.push((await archive.restore({ timeline: path, toIndex: Number(index) })).point.index);
+    return { message, indexes };
+  }
+
+  return { archive, write, repeat, idle, refused };
+}
+
+test("a restore into a split fails, and names both objects and the points on either side", async () => {
+  const { archive, write, repeat, idle, refused } = await fixture();
+  const own = await write(2);
+  const end = await write(2);
+  const other = await repeat({ first: own.index, last: own.index, split: own.index });
+
+  for (const target of [{ toIndex: own.index }, { toRevision: own.revision }, { toTimeMs: own.timeMs }, {}]) {
+    const { message, indexes } = await refused(target);
+    assert.ok(message.includes(own.name) && message.includes(other.name), message);
+    assert.deepEqual(indexes, [own.index - 1]);
+  }
+
+  assert.equal(await idle(), 2);
+  assert.deepEqual((await refused({ toIndex: own.index })).indexes, [own.index - 1, end.index]);
+  const { index } = await write();
+  assert.equal((await archive.restore()).point.index, index);
+});
+
+test("a long segment that is listed after the target counts, but only from its first differing entry", async () => {
+  const { archive, write, repeat, refused } = await fixture();
+  const { index: first } = await write();
+  const { index: last } = await write(30);
+  await repeat({ first, last, split: first + 2 });
+
+  assert.equal((await archive.restore({ toIndex: first + 1 })).point.index, first + 1);
+  assert.deepEqual((await refused({ toIndex: first + 2 })).indexes, [first + 1]);
+});
+
+test("the uploader finds a conflict between segments that are not neighbors in the listing", async () => {
+  const { archive, write, repeat, idle } = await fixture();
+  const { index: first } = await write();
+  const { index: last } = await write(3);
+  await repeat({ first, last: last - 1, split: first, rejoin: first + 1 });
+
+  assert.equal(await idle(), 2);
+  assert.equal((await archive.restore()).point.index, last);
+});
+
+test("a segment that ends at a snapshot and contradicts one that continues past it causes one new snapshot", async () => {
+  const { archive, write, repeat, idle, refused } = await fixture();
+  const { index } = await write(2);
+  await repeat({ first: index - 1, last: index - 1, split: 0 });
+  assert.equal(await idle(), 2);
+
+  const { index: last } = await write(2);
+  const own = await repeat({ first: index, last: index + 1, split: last });
+  const other = await repeat({ first: index, last: index, split: index });
+  const { message, indexes } = await refused();
+  assert.ok(message.includes(own.name) && message.includes(other.name), message);
+  assert.deepEqual(indexes, [index]);
+
+  assert.equal(await idle(), 3);
+  assert.equal((await archive.restore()).point.index, last);
+});
+
+test("a conflict that ends at the newest snapshot causes no further snapshots, and later points can be restored", async () => {
+  const { archive, write, repeat, idle } = await fixture();
+  const { index } = await write(2);
+  // The longer segment is listed first, so the uploader still finds its own history at the end of the timeline.
+  await repeat({ first: index - 1, last: index, split: index + 1 });
+  await repeat({ first: index, last: index, split: index });
+  assert.equal(await idle(), 2);
+  assert.equal((await archive.restore()).point.index, index);
+
+  await write();
+  assert.equal(await idle(), 2);
+  assert.equal((await archive.restore()).point.index, index + 1);
+});
+
+test("a restore that finds a diverged segment with nothing to compare suggests only the snapshot", async () => {
+  const { archive, write, repeat, refused } = await fixture();
+  const own = await write(2);
+  await write();
+  await repeat({ first: own.index, last: own.index, split: own.index });
+  archive.objects.delete(own.name);
+
+  for (const target of [{}, { toRevision: own.revision }]) {
+    const { message, indexes } = await refused(target);
+    assert.match(message, /has diverged/);
+    assert.deepEqual(indexes, [0]);
+  }
+});
+
+test("equal and damaged overlaps do not fail a restore or verify", async () => {
+  const { archive, write, repeat } = await fixture();
+  const { index: first } = await write();
+  const { index: last } = await write(3);
+  await repeat({ first, last: first + 1, split: last });
+  const damaged = await repeat({ first: first + 1, last, split: first });
+  archive.objects.set(damaged.name, new Uint8Array(1));
+
+  assert.equal((await archive.restore()).point.index, last);
+  assert.equal((await archive.verify()).newest.index, last);
+  assert.deepEqual(archive.warnings, []);
+});
+
+test("a restore of a timeline without overlaps downloads each segment once", async () => {
+  const { archive, write } = await fixture();
+  await write(3);
+  archive.operations = [];
+  await archive.restore();
+  assert.equal(archive.operations.filter((kind) => kind === "get").length, archive.names(".segment").length);
+});
+
+test("verify reports a split although the replay follows the cluster's own segments", async () => {
+  const { archive, write, repeat, idle } = await fixture();
+  const own = await write(2);
+  const end = await write(3);
+  await repeat({ first: own.index, last: own.index + 1, split: own.index });
+
+  const failure = (revision: number) =>
+    new RegExp(`different histories: nothing after index ${own.index - 1} .*\nThe newest .* revision ${revision} `);
+  await assert.rejects(archive.verify(), failure(own.revision - 1));
+  await idle();
+  await assert.rejects(archive.verify(), failure(end.revision));
+});
