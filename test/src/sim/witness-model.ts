@@ -1,15 +1,20 @@
 /**
- * `npm run suite -- sim --witness-model [--quick]`: checks `packages/raft/model/witness.pml` with Spin, which needs a C compiler.
- * Every search of the correct protocol must be exhaustive and find no violation. Every search with a deliberate bug must find a
- * violation.
+ * `npm run suite -- sim --witness-model [--quick]`: checks `witness.pml` and `witness-claim.pml` in `packages/raft/model` with Spin.
+ * Every search of the correct protocol must be exhaustive and find no violation. Every search with a deliberate bug or a known gap
+ * must find a violation.
  */
-import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { runProgram } from "../harness/index.ts";
+import { runSpin, type SpinSearch } from "./spin.ts";
 
-/** The parameters of one Spin search. `witness.pml` documents each of them. */
+/** The settings that the searches of both models have. */
 interface Search {
+  /** The name of a deliberate protocol bug to enable in the model. The search must then find a violation. */
+  readonly error?: string;
+  /** Whether the search is among the few that `--quick` runs. */
+  readonly isQuick?: boolean;
+}
+
+/** The parameters of one search of `witness.pml`, which documents each of them. */
+interface RaftSearch extends Search {
   readonly nodes: number;
   readonly voters: number;
   readonly terms: number;
@@ -17,15 +22,15 @@ interface Search {
   readonly changes: number;
   readonly late: boolean;
   readonly disaster?: "RECOVERY" | "DATA_LOSS" | "REVERT" | "IMAGE";
-  /** The name of a deliberate protocol bug to enable in the model. The search must then find a violation. */
-  readonly error?: string;
-  /** Whether the search is among the few that `--quick` runs. */
-  readonly isQuick?: boolean;
 }
 
-const model = new URL("../../../packages/raft/model/witness.pml", import.meta.url);
-const timeoutMs = 3_600_000;
-const memoryMibMax = 8_000;
+/** The parameters of one search of `witness-claim.pml`, which documents each of them. */
+interface ClaimSearch extends Search {
+  readonly pair: "OLD" | "RECOVERED";
+  readonly decisions: number;
+  /** A case in which the real protocol violates a property. The search must find that, so the model cannot lose it unnoticed. */
+  readonly gap?: "LOST_RESPONSE" | "VOID_FENCE" | "STALE_RECORD" | "STALE_REPLACED";
+}
 
 const pair = { nodes: 2, voters: 2, terms: 3, entries: 3, changes: 0, late: true };
 const growing = { nodes: 3, voters: 2, terms: 2, entries: 3, changes: 1, late: false };
@@ -33,8 +38,8 @@ const shrinking = { ...growing, voters: 3, changes: 2 };
 const replacing = { ...growing, entries: 4, changes: 3 };
 const sites = { nodes: 4, voters: 4, terms: 2, entries: 2, changes: 0, late: true };
 
-/** All Spin searches. For each search with a deliberate bug (`error`), there is a search with the same bounds and no bug. */
-const searches: readonly Search[] = [
+/** The searches of Raft with a witness. For each one with a deliberate bug (`error`), there is one with the same bounds and no bug. */
+const raftSearches: readonly RaftSearch[] = [
   { ...pair, isQuick: true },
   { ...pair, error: "IGNORES_HOLDER" },
   { ...pair, error: "RELEASES_EARLY", isQuick: true },
@@ -61,51 +66,57 @@ const searches: readonly Search[] = [
   sites,
 ];
 
-/** Runs the Spin searches of the witness model, and returns the exit code. */
+const oldPair = { pair: "OLD", decisions: 2 } as const;
+const recoveredPair = { pair: "RECOVERED", decisions: 1 } as const;
+
+/** The searches of the claim to an old witness. More decisions only add behaviors, so a clean search covers those with fewer. */
+const claimSearches: readonly ClaimSearch[] = [
+  { ...recoveredPair, isQuick: true },
+  { ...recoveredPair, error: "SKIPS_REPLACED", isQuick: true },
+  { ...recoveredPair, error: "MARKS_AFTER_FENCE" },
+  { ...recoveredPair, error: "IGNORES_OVERRULED" },
+  { ...recoveredPair, error: "FENCES_BLINDLY" },
+  { ...recoveredPair, gap: "LOST_RESPONSE" },
+  { ...recoveredPair, gap: "VOID_FENCE" },
+  { ...recoveredPair, gap: "STALE_REPLACED" },
+  { ...recoveredPair, decisions: 3 },
+  { ...oldPair, error: "FENCE_WITHOUT_COUNT" },
+  { ...oldPair, error: "READS_VERSION_LAST" },
+  { ...oldPair, gap: "STALE_RECORD" },
+  { ...oldPair, decisions: 3 },
+];
+
+/** Runs the Spin searches of the witness models, and returns the exit code. */
 export async function checkWitnessModel(
   { isQuick }: { isQuick: boolean },
   print: (line: string) => void,
 ): Promise<number> {
+  const isSelected = (search: Search) => search.isQuick === true || !isQuick;
+  const searches = [
+    ...raftSearches.filter(isSelected).map(toRaftSpinSearch),
+    ...claimSearches.filter(isSelected).map(toClaimSpinSearch),
+  ];
+
   let failed = 0;
-  for (const search of searches.filter((one) => one.isQuick === true || !isQuick)) {
-    const output = await verify(search);
-    const isViolated = /assertion violated/.test(output);
-    const isClean = /errors: 0/.test(output) && !/not completed|too small/.test(output);
-    const passed = search.error === undefined ? isClean : isViolated;
-    const states = /(\S+) states, stored/.exec(output)?.[1];
-    print(
-      `${passed ? "ok" : "FAILED"}: ${definitionsOf(search).join(" ")}: ${isViolated ? "a" : "no"} violation in ${states} states`,
-    );
+  for (const search of searches) {
+    const { passed, summary, output } = await runSpin(search);
+    print(`${passed ? "ok" : "FAILED"}: ${summary}`);
     if (passed) continue;
+
     failed++;
     print(output);
   }
   return failed === 0 ? 0 : 1;
 }
 
-function definitionsOf(search: Search): string[] {
-  const { nodes, voters, terms, entries, changes, late, disaster = "0", error = "0" } = search;
-  const bounds = { nodes, voters: 2 ** voters - 1, terms, entries, changes, late: Number(late), disaster, error };
-  return Object.entries(bounds).map(([name, value]) => `-D${name.toUpperCase()}=${value}`);
+function toRaftSpinSearch(search: RaftSearch): SpinSearch {
+  const { nodes, voters, terms, entries, changes, late, disaster = "0", error, isQuick = false } = search;
+  const bounds = { nodes, voters: 2 ** voters - 1, terms, entries, changes, late: Number(late) };
+  const definitions = { ...bounds, disaster, error: error ?? "0" };
+  return { model: "witness.pml", definitions, expectsViolation: error !== undefined, isQuick };
 }
 
-/** Generates, compiles and runs the verifier, and returns its output. Throws if a step cannot run. */
-async function verify(search: Search): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), "witness-model-"));
-  const run = async (program: string, args: readonly string[]) => {
-    const { code, stdout, stderr } = await runProgram(program, args, { cwd, timeout: timeoutMs });
-    if (code !== 0) throw new Error(`${program} failed with ${code}: ${stdout}${stderr}`);
-    return stdout;
-  };
-  try {
-    copyFileSync(model, join(cwd, "witness.pml"));
-    await run("spin", [...definitionsOf(search), "-a", "witness.pml"]);
-    // Compile short searches without optimization, which would take longer than the search itself.
-    const level = search.isQuick === true || search.error !== undefined ? "-O0" : "-O1";
-    await run("cc", [level, "-w", "-DSAFETY", "-DNOREDUCE", `-DMEMLIM=${memoryMibMax}`, "-o", "pan", "pan.c"]);
-    // With -E, Spin does not report a deadlock when the search bounds leave no step to take.
-    return await run(join(cwd, "pan"), ["-E", "-n", "-w24"]);
-  } finally {
-    rmSync(cwd, { recursive: true, force: true });
-  }
+function toClaimSpinSearch({ pair, decisions, gap, error, isQuick = false }: ClaimSearch): SpinSearch {
+  const definitions = { pair, decisions, gap: gap ?? "0", error: error ?? "0" };
+  return { model: "witness-claim.pml", definitions, expectsViolation: (gap ?? error) !== undefined, isQuick };
 }
