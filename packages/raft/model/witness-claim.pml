@@ -3,7 +3,8 @@
  *
  * Three clusters share the witness: that of the old members, and two that quorum recoveries begin at any moment, with or without an
  * accepted loss. A step has at most one store operation, and there is no time, so any write may be delayed for any length of time.
- * A read is current, except in two gaps below. The version of an object is its content, as an ETag is. That covers a store that counts
+ * A read is current, except where a write depends on it: `announceOverruling` and a check of `replaced` may read from a cache.
+ * The version of an object is its content, as an ETag is. That covers a store that counts
  * versions too, because any request may fail.
  *
  * Checked:
@@ -16,16 +17,10 @@
  *
  * Bounds: PAIR (the cluster with two members: OLD or RECOVERED; the others have one) and DECISIONS (runs of `rejoin --keep-data`).
  * ERROR seeds a protocol error. GAP is 0, or adds a case in which the protocol is known to violate a property:
- * - LOST_RESPONSE: a recovery gets no response to its fence, which takes effect. The claim is pending, and no `replaced` object exists.
  * - VOID_FENCE: the record has the fence of a canceled recovery, which the same member's next recovery may replace unless it is
  *   overruled. The old members can overrule it between that check and the write, because the two are different objects.
- * - STALE_RECORD: `announceOverruling` reads a cached record, so it overwrites the overruling of a later fence.
- * - STALE_REPLACED: a check misses the object `replaced`, and `writeClaim` ignores that it cannot create it.
  */
-#define LOST_RESPONSE 1
-#define VOID_FENCE 2
-#define STALE_RECORD 3
-#define STALE_REPLACED 4
+#define VOID_FENCE 1
 
 #define FENCE_WITHOUT_COUNT 1
 #define READS_VERSION_LAST 2
@@ -33,6 +28,9 @@
 #define MARKS_AFTER_FENCE 4
 #define IGNORES_OVERRULED 5
 #define FENCES_BLINDLY 6
+#define RECOVERY_SKIPS_REPLACED 7
+#define TRUSTS_CACHED_RECORD 8
+#define TRUSTS_CACHED_REPLACED 9
 
 /* The clusters. The last three also own fences, and CANCELED has no members. */
 #define OLD 0
@@ -54,7 +52,7 @@
 
 /* What a member does next. */
 mtype = {
-  CONSULT, FENCE_AT_ONCE, FENCE_UNCONFIRMED, REFUSED,
+  CONSULT, MARK_AT_ONCE, FENCE_AT_ONCE, FENCE_UNCONFIRMED, REFUSED,
   READ_RECORD, READ_OVERRULED, READ_REPLACED, STOPPED,
   MARK_REPLACED, WRITE_FENCE, READ_VERSION, REREAD_RECORD, WRITE_OVERRULED
 }
@@ -189,11 +187,18 @@ inline readReplaced() {
   fi
 }
 
-/* `writeClaim` in witness/witness-claim.ts. It goes on even if another member has created `replaced` first. */
+/* `writeClaim` in witness/witness-claim.ts. If `replaced` names another fence, it fails unless an operator has decided. */
+
+#define needsLoss (me.payload != NO_FENCE && me.payload != ours.voidFence && me.payload != me.overrules)
+#define isLossUsedUp (needsLoss && replaced[own] != me.payload)
 
 inline markReplaced() {
   if :: replaced[own] == ABSENT -> write(replaced[own], me.payload) :: else fi;
-  if :: ERROR == MARKS_AFTER_FENCE -> serve() :: else -> me.next = WRITE_FENCE fi
+  if
+  :: ERROR == MARKS_AFTER_FENCE -> serve()
+  :: ERROR != MARKS_AFTER_FENCE && isLossUsedUp && ERROR != TRUSTS_CACHED_REPLACED -> endCheck(READ_RECORD)
+  :: else -> me.next = WRITE_FENCE
+  fi
 }
 
 /* `WitnessRecord.replace` retries until the payload differs, so it is one compare-and-swap on the payload. */
@@ -227,14 +232,18 @@ inline rereadRecord() {
   fi
 }
 
+#define isLater(fence) ((fence) != ABSENT && (fence) / 4 > me.payload / 4 && ERROR != TRUSTS_CACHED_RECORD)
+
 inline writeOverruled() {
-  if :: overruled == me.version -> write(overruled, me.payload) :: else fi;
+  if :: overruled == me.version && !isLater(me.version) -> write(overruled, me.payload) :: else fi;
   serve()
 }
 
 /* recovery/begin-recovery.ts. The other member of the cluster joins once the recovery has ended. */
 
 #define mayFence (record == NO_FENCE || ours.acceptsLoss || (record == ours.voidFence && overruled != record))
+
+#define marksAtOnce (ours.acceptsLoss && ERROR != RECOVERY_SKIPS_REPLACED)
 
 inline begin(withPendingClaim) {
   ours.hasBegun = true; ours.isPending = withPendingClaim
@@ -271,24 +280,27 @@ active [MEMBERS] proctype Server() {
   }
 
   do
-  :: d_step { me.next == CONSULT && mayFence -> readRecord(); me.next = FENCE_AT_ONCE }
+  :: d_step { me.next == CONSULT && mayFence -> readRecord(); me.next = (marksAtOnce -> MARK_AT_ONCE : FENCE_AT_ONCE) }
+  :: d_step { me.next == MARK_AT_ONCE -> write(replaced[own], me.payload); me.next = FENCE_AT_ONCE }
   :: d_step { me.next == FENCE_AT_ONCE -> fenceAtOnce() }
   /* The store is unreachable. */
   :: d_step { me.next == CONSULT -> begin(true); endCheck(READ_RECORD) }
-  :: d_step { me.next == FENCE_AT_ONCE && GAP == LOST_RESPONSE -> begin(true); me.next = FENCE_UNCONFIRMED }
+  /* The fence gets no response, and may still take effect. */
+  :: d_step { me.next == FENCE_AT_ONCE -> begin(true); me.next = FENCE_UNCONFIRMED }
   :: d_step { me.next == FENCE_UNCONFIRMED -> replaceRecord(); endCheck(READ_RECORD) }
+  :: d_step { me.next == FENCE_UNCONFIRMED -> endCheck(READ_RECORD) }
 
   :: d_step { me.next == READ_RECORD -> beginCheck() }
   :: d_step { me.next == READ_OVERRULED -> readOverruled(false) }
   :: d_step { me.next == READ_OVERRULED && me.sawPending -> readOverruled(true) }
   :: d_step { me.next == READ_REPLACED -> readReplaced() }
-  :: d_step { me.next == READ_REPLACED && GAP == STALE_REPLACED -> beginClaim() }
+  :: d_step { me.next == READ_REPLACED -> beginClaim() }
 
   :: d_step { me.next == MARK_REPLACED -> markReplaced() }
   :: d_step { me.next == WRITE_FENCE -> writeFence() }
   :: d_step { me.next == READ_VERSION -> readVersion() }
   :: d_step { me.next == REREAD_RECORD -> rereadRecord() }
-  :: d_step { me.next == REREAD_RECORD && GAP == STALE_RECORD -> me.next = WRITE_OVERRULED }
+  :: d_step { me.next == REREAD_RECORD -> me.next = WRITE_OVERRULED }
   :: d_step { me.next == WRITE_OVERRULED -> writeOverruled() }
 
   /* A failed read changes nothing, so it is the same as a failure of the write that follows. */

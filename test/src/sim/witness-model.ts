@@ -29,7 +29,7 @@ interface ClaimSearch extends Search {
   readonly pair: "OLD" | "RECOVERED";
   readonly decisions: number;
   /** A case in which the real protocol violates a property. The search must find that, so the model cannot lose it unnoticed. */
-  readonly gap?: "LOST_RESPONSE" | "VOID_FENCE" | "STALE_RECORD" | "STALE_REPLACED";
+  readonly gap?: "VOID_FENCE";
 }
 
 const pair = { nodes: 2, voters: 2, terms: 3, entries: 3, changes: 0, late: true };
@@ -76,13 +76,13 @@ const claimSearches: readonly ClaimSearch[] = [
   { ...recoveredPair, error: "MARKS_AFTER_FENCE" },
   { ...recoveredPair, error: "IGNORES_OVERRULED" },
   { ...recoveredPair, error: "FENCES_BLINDLY" },
-  { ...recoveredPair, gap: "LOST_RESPONSE" },
+  { ...recoveredPair, error: "RECOVERY_SKIPS_REPLACED" },
   { ...recoveredPair, gap: "VOID_FENCE" },
-  { ...recoveredPair, gap: "STALE_REPLACED" },
+  { ...recoveredPair, error: "TRUSTS_CACHED_REPLACED" },
   { ...recoveredPair, decisions: 3 },
   { ...oldPair, error: "FENCE_WITHOUT_COUNT" },
   { ...oldPair, error: "READS_VERSION_LAST" },
-  { ...oldPair, gap: "STALE_RECORD" },
+  { ...oldPair, error: "TRUSTS_CACHED_RECORD" },
   { ...oldPair, decisions: 3 },
 ];
 

@@ -135,10 +135,13 @@ async function fence(
   const old = { id, url, owner, pending: undefined };
 
   const voidFences = await readVoidFences({ disk, memberDir });
-  const pending = { mayBeDrill, acceptsLoss: request?.acceptsLoss === true, voidFences };
+  const acceptsLoss = request?.acceptsLoss === true;
+  const pending = { mayBeDrill, acceptsLoss, voidFences };
   if (witness instanceof Error) return { ...old, pending };
 
-  const fenced = await withWitness(ports, target, (access) => access.fence(witness, owner.nonce));
+  const fenced = await withWitness(ports, target, (access) =>
+    access.fence(witness, { nonce: owner.nonce, acceptsLoss }),
+  );
   if (fenced === false) return { refusal: "another member is using the witness" };
   if (fenced instanceof Error) {
     const isNeededNow = request?.loss === "none" || witness.mayBeServing;

@@ -9,7 +9,7 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness, OldWitnessChange } from "../../state/membership/index.ts";
-import { checkClaim, folderOf, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
+import { type Claim, checkClaim, folderOf, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
 import { type WitnessPorts, withPlace } from "./consult-witness.ts";
 import { OriginalWatch } from "./drill.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
@@ -181,7 +181,7 @@ export class OldWitnessWatch {
     const evidence = supersessionsBy(witness, claim);
     const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: member.options });
     if (this.#isOver) return checkIntervalMs;
-    if (superseded === undefined) return await this.#claim(place, claim.payload);
+    if (superseded === undefined) return await this.#claim(place, claim);
 
     this.#stopCause = superseded.cause;
     member.events.superseded.emit(superseded.stop);
@@ -189,7 +189,7 @@ export class OldWitnessWatch {
   }
 
   /** Writes the cluster's claim, unless its recovery may be a drill. Resolves with the delay before the next check. */
-  async #claim(place: WitnessPlace, payload: Uint8Array): Promise<number> {
+  async #claim(place: WitnessPlace, found: Claim): Promise<number> {
     const member = this.#member;
     const witness = this.#witness;
 
@@ -199,7 +199,7 @@ export class OldWitnessWatch {
     if (witness.pending?.mayBeDrill === true && !(await this.#isOriginalStopped(place))) return followUpMs;
     if ((await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
 
-    this.#hasClaim = await writeClaim(place, witness, payload);
+    this.#hasClaim = await writeClaim(place, witness, found);
     const action = witness.owner === undefined ? "overrule-fence" : "fence-witness";
     if (this.#hasClaim && !member.lifetime.isOver)
       recordAction(member, {

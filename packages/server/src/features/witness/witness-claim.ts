@@ -5,20 +5,21 @@
  * Invariants: at most one cluster has the claim to a fenced witness. A claim applies only to the record that was read.
  */
 import { isFenced } from "@etcd-ts/raft";
-import { equalBytes } from "../../lib/bytes.ts";
-import { type FenceOwner, formatId, type OldWitness } from "../../state/membership/index.ts";
+import { formatId, type OldWitness } from "../../state/membership/index.ts";
+import { isLossUnused, useLoss } from "./accepted-loss.ts";
 import { fenceText } from "./fence-files.ts";
 import { announceOverruling, decodeRecord, isOverruled, isOwnedBy, nextFence } from "./witness-fence.ts";
-import { folderOf, objectName, type WitnessPlace } from "./witness-place.ts";
+import { objectName, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
 /** The state of an old witness, for one cluster. */
 export interface Claim {
   /**
-   * `held`: the cluster has the claim. `unfenced`: it needs none. `open`: it may claim the witness. `fenced`: the cluster of another
-   * recovery has the claim. `overruled`: the old members have, in spite of this cluster's fence.
+   * `held`: the cluster has the claim. `unfenced`: it needs none. `open`: it may claim the witness. `accepted`: it may, because its
+   * recovery has accepted the loss. `fenced`: the cluster of another recovery has the claim.
+   * `overruled`: the old members have, in spite of this cluster's fence.
    */
-  readonly kind: "held" | "unfenced" | "open" | "fenced" | "overruled";
+  readonly kind: "held" | "unfenced" | "open" | "accepted" | "fenced" | "overruled";
   /** The payload of the record. */
   readonly payload: Uint8Array;
 }
@@ -34,22 +35,23 @@ export async function checkClaim(place: WitnessPlace, { owner, pending }: OldWit
   if (owner === undefined && wasOverruled) return { kind: "held", payload };
   if (owner === undefined) return { kind: isVoid ? "open" : "fenced", payload };
   if (isOwnedBy(record, owner)) return { kind: wasOverruled ? "overruled" : "held", payload };
+  if (isVoid) return { kind: "open", payload };
 
-  const isAccepted = pending?.acceptsLoss === true && (await isFirstToReplace(place, { owner, payload }));
-  return { kind: isVoid || isAccepted ? "open" : "fenced", payload };
+  const isAccepted = pending?.acceptsLoss === true && (await isLossUnused(place, { nonce: owner.nonce, payload }));
+  return { kind: isAccepted ? "accepted" : "fenced", payload };
 }
 
-/** Claims an old witness whose record had `payload`. Returns false if the record has changed since. Rejects if the store fails. */
+/** Claims an old witness that was found in this state. Returns false if the state has changed since. Rejects if the store fails. */
 export async function writeClaim(
   place: WitnessPlace,
   { owner, pending }: OldWitness,
-  payload: Uint8Array,
+  { kind, payload }: Claim,
 ): Promise<boolean> {
   if (owner === undefined) return await announceOverruling(place, payload);
 
-  // An accepted loss applies once. Otherwise two recovered clusters could keep replacing each other's fence.
-  if (pending?.acceptsLoss === true)
-    await place.store.swap(replacedName(place, owner), { expected: undefined, bytes: markOf(payload) });
+  // A loss that is used up still allows the claim if an operator has overruled this fence too.
+  const isAccepted = pending?.acceptsLoss === true && (await useLoss(place, { nonce: owner.nonce, payload }));
+  if (kind === "accepted" && !isAccepted) return false;
 
   const fence = nextFence(decodeRecord(payload), { ...owner, mayLack: true });
   return await new WitnessRecord(place).replace(payload, fence);
@@ -64,21 +66,4 @@ export async function showSignOfLife(place: WitnessPlace): Promise<void> {
   const stored = await place.store.read(name);
   const bytes = new TextEncoder().encode(formatId(place.random.uint64()));
   await place.store.swap(name, { expected: stored?.version, bytes });
-}
-
-/** Returns whether the owner has not begun to replace any record other than `payload`. */
-async function isFirstToReplace(
-  place: WitnessPlace,
-  { owner, payload }: { readonly owner: FenceOwner; readonly payload: Uint8Array },
-): Promise<boolean> {
-  const stored = await place.store.read(replacedName(place, owner));
-  return stored === undefined || equalBytes(stored.bytes, markOf(payload));
-}
-
-function replacedName({ witnessId }: WitnessPlace, { nonce }: FenceOwner): string {
-  return `${folderOf(witnessId)}/replaced-${nonce}`;
-}
-
-function markOf(payload: Uint8Array): Uint8Array {
-  return new TextEncoder().encode(`${fenceText(payload)}\n`);
 }

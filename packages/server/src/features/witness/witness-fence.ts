@@ -16,6 +16,7 @@ import { equalBytes } from "../../lib/bytes.ts";
 import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
 import { type FenceOwner, formatId } from "../../state/membership/index.ts";
+import { useLoss } from "./accepted-loss.ts";
 import { CloneGuard, tokenPathIn } from "./clone-guard.ts";
 import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./fence-files.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
@@ -85,7 +86,13 @@ export class WitnessFence {
    * Makes the witness refuse every later request. Returns false, and leaves the record alone, if it has changed since `consult`.
    * An earlier fence is replaced, because members may have overruled it.
    */
-  async fence({ payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence, nonce: number): Promise<boolean> {
+  async fence(
+    { payload, record, rivalId, mayLackCommits: mayLack }: WitnessEvidence,
+    { nonce, acceptsLoss }: { nonce: number; acceptsLoss: boolean },
+  ): Promise<boolean> {
+    // If the response to the fence is lost, the claim is pending, and must not use the accepted loss again.
+    if (acceptsLoss && !(await useLoss(this.#place, { nonce, payload }))) return false;
+
     const fenced = nextFence(record, { survivorId: this.#place.memberId, nonce, mayLack });
     const own = isFenced(record) && rivalId === undefined ? [payload, fenced] : [fenced];
 
@@ -110,8 +117,12 @@ export function nextFence(
   record: State,
   { survivorId, nonce, mayLack }: FenceOwner & { readonly mayLack: boolean },
 ): Uint8Array {
-  const earlierCount = isFenced(record) ? Math.floor(record.sequence / nonceLimit) + 1 : 0;
-  return fenceWitness(record, { from: survivorId, mayLack, nonce: earlierCount * nonceLimit + nonce });
+  return fenceWitness(record, { from: survivorId, mayLack, nonce: fenceCount(record) * nonceLimit + nonce });
+}
+
+/** Returns how many fences a witness has had, including the one in this record. */
+function fenceCount(record: State | undefined): number {
+  return record !== undefined && isFenced(record) ? Math.floor(record.sequence / nonceLimit) + 1 : 0;
 }
 
 /** Returns whether a fence is one that `nextFence` has made for this owner. */
@@ -142,6 +153,10 @@ export async function announceOverruling(place: WitnessPlace, fence: Uint8Array)
   // Read the version before the record, so that a delayed write cannot undo the overruling of a later fence.
   const stored = await store.read(name);
   if (!equalBytes(await new WitnessRecord(place).read(), fence)) return false;
+
+  // That read may come from a cache.
+  if (stored !== undefined && fenceCount(decodeWitnessRecord(stored.bytes)) > fenceCount(decodeRecord(fence)))
+    throw new WitnessError("damaged", "a later fence than that of its record has been overruled");
   return await store.swap(name, { expected: stored?.version, bytes: fence });
 }
 
