@@ -141,7 +141,7 @@ export class ArchiveFollower {
 
     const work = await primary.poll();
     if (work !== "none" || this.#stuckSinceMs !== undefined) {
-      const obstacle = await this.#copyEntries(primary);
+      const obstacle = (await this.#copyEntries(primary)) ?? primary.contradiction(machine.record?.position);
       const isThorough = obstacle !== undefined || work === "all" || this.#stuckSinceMs !== undefined;
       if (isThorough && !(await this.#checkEnd(primary, obstacle))) return;
     }
@@ -168,14 +168,15 @@ export class ArchiveFollower {
 
   /**
    * Returns whether the replica has applied the whole timeline. If it has been stuck for `gapTimeoutMs`, loads a newer checkpoint,
-   * or throws if there is none.
+   * or throws if there is none. A checkpoint at the replica's own index counts as newer if the primary contradicts that entry.
    */
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
-    const { clock } = this.#parts;
+    const { clock, machine } = this.#parts;
     const { timeline } = primary;
 
     const checkpoints = await timeline.checkpoints();
-    const newer = this.#usable(checkpoints).filter(({ index }) => index > this.#index);
+    const isContradicted = primary.contradiction(machine.record?.position) !== undefined;
+    const newer = this.#usable(checkpoints).filter(({ index }) => isContradicted || index > this.#index);
     const obstacle = found ?? primary.shortfall(this.#index);
     if (obstacle === undefined && newer.length === 0) {
       this.#stuckSinceMs = undefined;

@@ -117,6 +117,19 @@ export class PrimaryWatch {
   }
 
   /**
+   * Returns an error if the newest heartbeat names another entry than the one at the replica's position. An empty fingerprint
+   * contradicts nothing, so loading a checkpoint always ends a contradiction.
+   */
+  contradiction(position: replicapb.ReplicaPosition | undefined): Error | undefined {
+    const applied = this.#heartbeats.newest?.applied;
+    if (!applied?.fingerprint || !position?.fingerprint) return undefined;
+    if (applied.index !== position.index || applied.fingerprint === position.fingerprint) return undefined;
+    return new ArchiveError(
+      `the replica's entry ${position.index} belongs to another history than the primary's; waiting for its next checkpoint`,
+    );
+  }
+
+  /**
    * Returns the timeline that continues the current one after a change of the encryption key, once the new timeline has a
    * checkpoint and the current one has certainly ended. Otherwise returns undefined.
    */

@@ -13,15 +13,19 @@ import {
   LeaseGrantRequest,
   PutRequest,
   Request,
+  wrapInternalRequest,
 } from "@etcd-ts/proto";
+import { EntryType } from "@etcd-ts/raft";
 import { text } from "../../member/testing/index.ts";
 import { buckets, ObjectStoreError } from "../../ports/index.ts";
 import { SeededRandom } from "../../ports/testing/index.ts";
 import type { RequestField } from "../../state/apply/index.ts";
 import { nobody } from "../../state/auth/index.ts";
+import { Timeline } from "../backup/archive/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
 import { MemoryObjectStore } from "../backup/testing/index.ts";
 import type { FullMember } from "../index.ts";
+import { replicaExtension } from "../replica/index.ts";
 import { FakeCluster } from "../testing/index.ts";
 
 /** A primary and a replica cluster, which share a backup archive and whose fake clocks advance together. */
@@ -31,8 +35,8 @@ class Sites {
   readonly replica = new FakeCluster({ snapshotCount: 40, snapshotCatchupEntries: 5 });
   isCutOff = false;
 
-  async startPrimary(): Promise<FullMember> {
-    const schedule = { intervalMs: 200, snapshotIntervalMs: 5_000, retentionMs: 1e9 };
+  async startPrimary({ snapshotIntervalMs = 5_000 } = {}): Promise<FullMember> {
+    const schedule = { intervalMs: 200, snapshotIntervalMs, retentionMs: 1e9 };
     this.primary.morePorts = () => ({ backup: { ...schedule, store: new MemoryObjectStore(this.objects) } });
     await this.primary.found(1);
     return this.primary.hosts[0]!.member!;
@@ -257,4 +261,82 @@ test("a replica whose revision is ahead of its primary's reports the difference,
     [],
   );
   for (const { replica } of sites.replicas) assert.match(replica.status().problem, /revision differs/);
+});
+
+/** Starts both clusters, and lets the replica apply `count` puts that the other side of a split has uploaded. */
+async function followOtherSide(count: number) {
+  const sites = new Sites();
+  const primary = await sites.startPrimary({ snapshotIntervalMs: 1e9 });
+  await sites.startReplica();
+  await sites.propose(primary, put("shared"));
+  await sites.agree(primary);
+
+  const timeline = new Timeline(new MemoryObjectStore(sites.objects), readTimelineRecord(primary.v2).timeline!);
+  const tail = (await timeline.lastSegment(0))!;
+  const { term } = (await timeline.read(tail)).entries.at(-1)!;
+  // A later time lists the primary's segments first. The primary then stays on the timeline, and repairs it with a checkpoint.
+  const timeMs = tail.timeMs + 4_000;
+  for (let at = 1; at <= count; at++) {
+    const [field, raw] = put(`other${at}`);
+    const data = wrapInternalRequest({ headerId: BigInt(at), field, raw });
+    const stamp = { index: tail.index + at, revision: tail.revision + at, timeMs, isLate: false };
+    const entry = { index: stamp.index, term: term + 1, type: EntryType.normal, data };
+    await timeline.append({ previous: undefined, entries: [entry], stamps: [stamp] }, stamp.revision);
+  }
+  await sites.until(() => sites.replicas.every(({ store }) => store.currentRevision === tail.revision + count));
+
+  const [member] = sites.replicas as [FullMember];
+  const record = () => member.state.extensions.stateOf(replicaExtension).record!;
+  const promote = () => sites.finish(member.replica.promote(nobody, { force: false, bumpRevision: 0 }));
+  return { sites, primary, record, promote };
+}
+
+for (const count of [1, 3]) {
+  test(`a replica with the other side's entries reports that, and loads a checkpoint at the same index once (${count})`, async () => {
+    const { sites, primary, record, promote } = await followOtherSide(count);
+    for (let at = 0; at < count; at++) await sites.propose(primary, put(`own${at}`));
+
+    await sites.until(() => /another history/.test(record().problem));
+    await assert.rejects(promote(), /another history/);
+
+    await sites.until(() => record().source?.position?.index === primary.appliedIndex && record().problem === "");
+    await sites.pass(1_000);
+    await sites.agree(primary);
+
+    const { source } = record();
+    await sites.pass(15_000);
+    assert.equal(record().source, source, "an install replaces the record's source");
+    assert.equal(record().problem, "");
+
+    await sites.propose(primary, put("later"));
+    await sites.agree(primary);
+  });
+}
+
+test("a replica with the other side's entries does not load a checkpoint that would lower its revision", async () => {
+  const { sites, primary, record } = await followOtherSide(1);
+  await sites.propose(primary, remove("absent"));
+  await sites.until(() => primary.backupStatus()?.lastSnapshot?.index === primary.appliedIndex);
+  await sites.pass(5_000);
+
+  assert.match(record().problem, /another history/);
+  assert.equal(record().position?.revision, primary.store.currentRevision + 1);
+});
+
+test("a replica that has followed the other side past the primary's index stops when the primary leaves the timeline", async () => {
+  const { sites, primary, record, promote } = await followOtherSide(3);
+  await sites.propose(primary, put("own"));
+
+  await sites.until(() => record().problem !== "");
+  await sites.pass(5_000);
+  assert.notEqual(readTimelineRecord(primary.v2).timeline, record().source?.timeline);
+  await assert.rejects(promote(), /two copies of the cluster/);
+});
+
+test("a replica with the other side's entries loads a later checkpoint once the primary has passed its index", async () => {
+  const { sites, primary, record } = await followOtherSide(2);
+  for (const key of ["a", "b", "c"]) await sites.propose(primary, put(key));
+
+  await sites.agree(primary);
+  await sites.until(() => record().problem === "");
 });
