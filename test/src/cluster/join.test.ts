@@ -98,7 +98,8 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.serving()));
-  await etcdctl(first, "put", "key", "kept");
+  for (const command of ["put key kept", "user add root:secret", "user grant-role root root", "auth enable"])
+    await etcdctl(first, ...command.split(" "));
   await kill(pair);
 
   await etcdutl("recover-quorum", copy);
@@ -120,13 +121,15 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
   for (const node of [first, second]) await etcdutl("rejoin", node, "--keep-data");
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
+  const read = () => etcdctl(first, "--user=root:secret", "get", "key");
+  assert.equal(await eventually("a read during the pause", read), "key\nkept\n");
   assert.match(await (await fetch(`${first.clientUrl}/readyz`)).text(), /failed: writes are paused/);
   await Promise.all(pair.map((one) => one.logged("writes have resumed")));
-  await etcdctl(second, "put", "other", "later");
+  await Promise.all(pair.map((one) => one.serving()));
 
   const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];
   for (const one of abandoned) await mentions([one], '"code":"abandoned"');
-  assert.equal(await etcdctl(second, "get", "key"), "key\nkept\n");
+  await etcdctl(second, "--user=root:secret", "put", "key", "later");
   await kill([...pair, ...abandoned]);
 });
 

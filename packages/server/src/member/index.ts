@@ -1,4 +1,5 @@
 export type { LeaseTimeToLive } from "../state/lease/index.ts";
+export { awaitIsolation } from "./cluster/await-isolation.ts";
 export { confirmLeadership } from "./cluster/confirm-leadership.ts";
 export {
   entriesAfter,

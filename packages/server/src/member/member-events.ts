@@ -46,6 +46,8 @@ export class MemberEvents {
   readonly leaderChanged = new MemberEvent();
   /** Emitted when the cluster becomes read-only or writable (`Services.isReadOnly`). */
   readonly readOnlyChanged = new MemberEvent();
+  /** Emitted when a pause of writes ends (`Services.writePause`). */
+  readonly writesResumed = new MemberEvent();
   readonly termChanged = new MemberEvent();
   /** Emitted when this member is the leader and has stalled, so that it should transfer leadership. */
   readonly leaderStalled = new MemberEvent();

@@ -33,7 +33,8 @@ export interface Service {
   readonly isReadOnly?: boolean;
   /**
    * The reason why the member must neither submit nor accept proposals now. They wait as during an election; only its own membership
-   * changes pass. At most one service has this property, and it has a reason when it is added.
+   * changes pass. At most one service has this property, and it has a reason when it is added. Emit `writesResumed` when
+   * the pause ends.
    */
   readonly writePause?: string | undefined;
 }

@@ -1,6 +1,7 @@
 /** One run of `etcd` in the operations model. It connects the real components as `startServer` does, on simulated ports. */
 import { type Logger, type Member, type MemberPorts, type PeerClient, registerV3, startMember } from "@etcd-ts/server";
 import {
+  awaitIsolation,
   baseOptions,
   type FakeClock,
   Joining,
@@ -125,13 +126,9 @@ export class ServerProcess {
     member.doctor.addFacts(() => localFacts(config, { member, auditFailure: undefined, accessWarnings: () => [] }));
     mutation?.member?.(member);
 
-    const { leaders, isolation } = member.cluster;
-    const isolate = () => {
-      this.isListening ||= isolation.begin();
-    };
-    const stopWatching = leaders.onMissing(isolate);
-    if (member.writePause !== undefined) isolate();
-
+    const stopWatching = awaitIsolation(member, () => {
+      this.isListening = true;
+    });
     try {
       await member.published();
     } catch (error) {
@@ -141,7 +138,7 @@ export class ServerProcess {
     }
 
     stopWatching();
-    isolation.end();
+    member.cluster.isolation.end();
     this.isListening = true;
   }
 

@@ -1,9 +1,10 @@
 /** Tests that a cluster which an operator has chosen commits nothing until the other one has stopped. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { LeaseGrantRequest } from "@etcd-ts/proto";
 import type { Machine } from "../operations/machine.ts";
 import type { RecoverySite } from "./recovery-site.ts";
-import { allWait, grownRecovery, keepData, problemsAt } from "./witness-site.ts";
+import { allWait, grownRecovery, keepData, partitionedSites, problemsAt } from "./witness-site.ts";
 
 /** Writes through `chosen` as early as it can, and asserts that all `others` wait by then. */
 async function assertTakesOver(site: RecoverySite, chosen: Machine, others: readonly Machine[]): Promise<void> {
@@ -82,4 +83,41 @@ test("a claim that an outage of the store delays prolongs the pause", async () =
   const claimedMs = clock.nowMs();
   await site.put(leader, "kept");
   assert.ok(clock.nowMs() >= claimedMs + 15_000);
+});
+
+test("a lease that is shorter than the pause has its whole TTL afterwards", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  site.stopAll();
+  for (const machine of majority) machine.start();
+  await site.put(leader, "new");
+  const grant = LeaseGrantRequest.encode({ id: 5n, ttl: 10 });
+  await site.finish(new Promise((resolve) => leader.member!.propose("leaseGrant", grant, resolve)));
+
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  for (const machine of majority) machine.start();
+  await allWait(site, majority);
+  await keepData(majority);
+
+  await site.put(leader, "kept");
+  await site.pass(8_000);
+  assert.ok(leader.member!.lessor.exists(5n));
+  await site.until(() => !leader.member!.lessor.exists(5n));
+});
+
+test("a recovery that has found a rival commits only when that has stopped, even if the store fails during its fence", async (t) => {
+  const { site, leader, recovered } = await grownRecovery();
+  const { storage } = site.world;
+  await site.recover(leader, { acceptsLoss: true });
+
+  const open = storage.openWitness.bind(storage);
+  t.mock.method(storage, "openWitness", (client: Parameters<typeof open>[0]) => {
+    const store = open(client);
+    if (client.host === leader.host && leader.member === undefined)
+      store.swap = () => Promise.reject(new Error("lost"));
+    return store;
+  });
+  leader.start();
+  await assertTakesOver(site, leader, recovered);
 });

@@ -1,43 +1,34 @@
-/** Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. */
+/** Opens the client listeners once: when the member is ready, or earlier if it enters isolated mode. */
 import type { FullMember } from "../../features/index.ts";
+import { awaitIsolation } from "../../member/index.ts";
 import type { ClientServer } from "../client/client-server.ts";
 
 /** Decides when a starting server begins to accept clients. */
 export class ListenerOpening {
-  readonly #cluster: FullMember["cluster"];
+  readonly #member: FullMember;
   readonly #clients: ClientServer;
-  readonly #isPaused: boolean;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
 
-  constructor({ cluster, writePause }: FullMember, clients: ClientServer) {
-    this.#cluster = cluster;
+  constructor(member: FullMember, clients: ClientServer) {
+    this.#member = member;
     this.#clients = clients;
-    this.#isPaused = writePause !== undefined;
   }
 
-  /**
-   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. A member whose
-   * writes are paused opens them at once, so that it can say why it is not ready. Never resolves; rejects if opening fails.
-   */
+  /** Opens the listeners if the member enters isolated mode: see `awaitIsolation`. Never resolves; rejects if opening fails. */
   openWhenIsolated(): Promise<never> {
-    const { leaders, isolation } = this.#cluster;
     return new Promise((_resolve, reject) => {
-      const isolate = () => {
-        if (this.#opening !== undefined || !isolation.begin()) return;
+      this.#stopWatching = awaitIsolation(this.#member, () => {
         this.#opening = this.#clients.open();
         this.#opening.catch(reject);
-      };
-
-      this.#stopWatching = leaders.onMissing(isolate);
-      if (this.#isPaused) isolate();
+      });
     });
   }
 
   /** Opens the listeners of a member that is ready, unless they are open already. */
   async open(): Promise<void> {
     this.#stopWatching();
-    this.#cluster.isolation.end();
+    this.#member.cluster.isolation.end();
     this.#opening ??= this.#clients.open();
     await this.#opening;
   }

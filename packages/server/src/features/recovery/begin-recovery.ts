@@ -143,13 +143,20 @@ async function fence(
     access.fence(witness, { nonce: owner.nonce, acceptsLoss }),
   );
   if (fenced === false) return { refusal: "another member is using the witness" };
+
+  // Even a minority may be serving, with members that cannot reach the witness. The cluster that has claimed a fenced witness writes no
+  // tokens there, so assume that it is running.
+  const mustWait = witness.running.length > 0 || witness.rivalId !== undefined;
+
   if (fenced instanceof Error) {
     const isNeededNow = request?.loss === "none" || witness.mayBeServing;
-    return isNeededNow ? { refusal: `cannot fence the witness: ${fenced.message}` } : { ...old, pending };
+    if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
+
+    if (mustWait) await beginTakeover({ disk, memberDir });
+    return { ...old, pending };
   }
 
-  // Wait until the running members have found the fence. Even a minority may be serving, with members that cannot reach the witness.
-  // The cluster that has claimed a fenced witness writes no tokens there, so assume that it is running.
-  if (witness.running.length > 0 || witness.rivalId !== undefined) await waitMs(clock, signOfLifeMs);
+  // Wait until the running members have found the fence.
+  if (mustWait) await waitMs(clock, signOfLifeMs);
   return old;
 }

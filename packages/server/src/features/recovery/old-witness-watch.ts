@@ -25,7 +25,7 @@ export const slowReadMs = 3_000;
 interface WatchParts {
   readonly ports: WitnessPorts;
   readonly witness: OldWitness;
-  /** Called when the watch finds that the cluster has the claim, unless its previous check has found that too. */
+  /** Called when the watch writes the claim, or finds it although its previous check has not. */
   onClaimFound(): void;
 }
 
@@ -200,6 +200,8 @@ export class OldWitnessWatch {
     if ((await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
 
     this.#hasClaim = await writeClaim(place, witness, found);
+    if (this.#hasClaim) this.#onClaimFound();
+
     const action = witness.owner === undefined ? "overrule-fence" : "fence-witness";
     if (this.#hasClaim && !member.lifetime.isOver)
       recordAction(member, {

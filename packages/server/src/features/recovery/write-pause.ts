@@ -45,7 +45,7 @@ export class WritePause implements Service {
   tick(): void {
     if (this.writePause === undefined) return;
 
-    const { leaderId, ports, options } = this.#member;
+    const { leaderId, ports, options, events } = this.#member;
     const { clock, disk, log } = ports;
     const { witness, oldWitnesses } = this.#parts;
 
@@ -55,6 +55,7 @@ export class WritePause implements Service {
 
     this.writePause = undefined;
     log.info("writes have resumed");
+    events.writesResumed.emit();
     endTakeover({ disk, memberDir: memberPaths(options).member }).catch((error: Error) =>
       log.warn("failed to record the end of the pause, so the next start repeats it", { error: error.message }),
     );

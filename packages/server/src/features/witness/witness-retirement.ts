@@ -4,9 +4,10 @@
  *
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
+import type { witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
 import { waitMs, within } from "../../lib/wait.ts";
-import { catchUp, type Member, recordAction, type WitnessLink } from "../../member/index.ts";
+import { catchUp, type Member, type ReportSection, recordAction, type WitnessLink } from "../../member/index.ts";
 import { formatId, type OldWitness, type Retirement, type WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { decodeRecord } from "./witness-fence.ts";
@@ -80,7 +81,7 @@ export class WitnessRetirement {
     const reading = monitor.inspect().then(({ payload }) => isFenced(decodeRecord(payload)));
     const [hasFence, reports] = await Promise.all([
       within(member.ports.clock, inquiryMsMax, reading).catch(() => undefined),
-      this.#askVoters(),
+      this.#askVoters(witnessSections.last, inquiryMsMax),
     ]);
 
     const absentIds = reports.filter(({ isAbsent }) => isAbsent).map(({ id }) => id);
@@ -89,12 +90,13 @@ export class WitnessRetirement {
     return hasFence === false && !isKnownFenced && absentIds.length === 0;
   }
 
-  /** Resolves with whether every other voter confirms in time that it no longer uses a witness. Release 1.1 cannot tell, and counts. */
+  /** Resolves with whether every other voter confirms in time that it no longer uses a witness. */
   async #isRemovedEverywhere(witnessId: bigint): Promise<boolean> {
     const { clock } = this.#member.ports;
 
+    // Release 1.1 serves only the section `checked`. Without a witness, that section costs nothing.
     for (const endMs = clock.nowMs() + inquiryMsMax; clock.nowMs() < endMs; await waitMs(clock, pollMs)) {
-      const reports = await this.#askVoters(endMs - clock.nowMs());
+      const reports = await this.#askVoters(witnessSections.checked, endMs - clock.nowMs());
       if (reports.some(({ isAbsent }) => isAbsent)) return false;
       if (reports.every(({ inUse }) => inUse !== formatId(witnessId))) return true;
     }
@@ -102,12 +104,15 @@ export class WitnessRetirement {
   }
 
   /** Asks every other voter for the ID of the witness that it uses. */
-  #askVoters(timeoutMs = inquiryMsMax): Promise<{ id: bigint; isAbsent: boolean; inUse: string | undefined }[]> {
+  #askVoters(
+    section: ReportSection<witnesspb.WitnessReport>,
+    timeoutMs: number,
+  ): Promise<{ id: bigint; isAbsent: boolean; inUse: string | undefined }[]> {
     const member = this.#member;
     const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
 
     const requests = others.map(async ({ id }) => {
-      const result = await within(member.ports.clock, timeoutMs, member.reportOf(id, witnessSections.last));
+      const result = await within(member.ports.clock, timeoutMs, member.reportOf(id, section));
       return { id, isAbsent: result === undefined || result.state === "failed", inUse: result?.value?.id };
     });
     return Promise.all(requests);

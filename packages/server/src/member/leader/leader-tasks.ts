@@ -36,14 +36,19 @@ export class LeaderTasks {
     });
 
     local.events.leaderChanged.subscribe(() => (leader.isSelf ? this.#lead() : this.#follow()));
-    local.events.readOnlyChanged.subscribe(() => {
-      if (leader.isSelf) this.#lead();
-    });
+    for (const event of [local.events.readOnlyChanged, local.events.writesResumed])
+      event.subscribe(() => {
+        if (leader.isSelf) this.#lead();
+      });
   }
 
-  /** Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead. */
+  /**
+   * Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead. Leases do not
+   * count down while writes are paused, because their holders may be unable to renew them.
+   */
   #lead(): void {
-    if (this.#core.local.services.isReadOnly) this.stop();
+    const { services } = this.#core.local;
+    if (services.isReadOnly || services.writePause !== undefined) this.stop();
     else {
       this.#leases.lead(this.#core.local.options.electionMs);
       this.#v2.lead();
