@@ -121,11 +121,10 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
   for (const node of [first, second]) await etcdutl("rejoin", node, "--keep-data");
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
-  const read = () => etcdctl(first, "--user=root:secret", "get", "key");
-  assert.equal(await eventually("a read during the pause", read), "key\nkept\n");
-  assert.match(await (await fetch(`${first.clientUrl}/readyz`)).text(), /failed: writes are paused/);
-  await Promise.all(pair.map((one) => one.logged("writes have resumed")));
   await Promise.all(pair.map((one) => one.serving()));
+  assert.equal(await etcdctl(first, "--user=root:secret", "get", "key"), "key\nkept\n");
+  assert.match(await (await fetch(`${first.clientUrl}/readyz`)).text(), /failed: etcdserver: writes are paused/);
+  await Promise.all(pair.map((one) => one.logged("writes have resumed")));
 
   const abandoned = [copy.start(), joiner.start("--join", copy.peerUrl)];
   for (const one of abandoned) await mentions([one], '"code":"abandoned"');

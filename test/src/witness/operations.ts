@@ -21,7 +21,7 @@ export async function runStores(dir: string): Promise<void> {
       await ctl(first!, `witness set ${minio.urlAt(minio.port).replace("bucket", "typo")}`, [1, /NoSuchBucket/]);
       await ctl(first!, `witness set ${minio.urlAt(minio.port)}`, [0, /state: ready/]);
       await ctl(first!, "witness remove", [0, /Witness removed/]);
-      await ctl(first!, "witness status", [1, /^state: none\n$/]);
+      await ctl(first!, "witness status", [1, /^state: none\nold witness: \S+ at s3:\S+\n$/]);
     });
   } finally {
     await Promise.all([minio.stop(), rclone.stop()]);

@@ -31,7 +31,8 @@ export const rejoinCommand: Command<UtlSession> = {
     if (keepsData)
       return shell.out(
         "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n" +
-          "If a witness was the cause, a majority of such members stops the cluster with the other history, and serves 15 s later.\n",
+          "If a witness was the cause, a majority of such members says there that the cluster with the other history must stop.\n" +
+          "Their writes are paused until 15 s after that.\n",
       );
 
     const next = "moves its data to a folder removed-* and joins as a new member";

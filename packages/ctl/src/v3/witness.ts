@@ -55,13 +55,13 @@ const statusCommand: Command<Session> = {
 const removeCommand: Command<Session> = {
   use: "remove",
   short: "Stops using the witness",
-  long: "Stops using the witness, without deleting its objects. A majority of the members must be running.",
+  long: 'Stops using the witness, without deleting its objects. The members still read it until "witness forget". A majority of them must be running.',
   argumentCount: 0,
   async run(session) {
     const { oldWitnesses } = await session.call(services.Witness.Remove, {});
     const hints = oldWitnesses.map(
       ({ folder }) =>
-        `The cluster still watches ${folder} for a quorum recovery. To end that: etcdctl witness forget ${folder}\n`,
+        `The cluster still watches ${folder} for a quorum recovery on older data. Once none can run: etcdctl witness forget ${folder}\n`,
     );
     session.show({ simple: () => ["Witness removed\n", ...hints], json: () => "{}" });
   },

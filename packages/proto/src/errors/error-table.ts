@@ -109,6 +109,7 @@ export const wireErrors = {
   notReplica: row(grpcCodes.failedPrecondition, "etcdserver: the cluster is not a replica"),
   invalidRevisionBump: row(grpcCodes.invalidArgument, "etcdserver: the revision bump is negative or too large"),
   witnessRefused: row(grpcCodes.failedPrecondition, "etcdserver: cannot change the witness"),
+  writesPaused: row(grpcCodes.unavailable, "etcdserver: writes are paused"),
   badLeaderTransferee: row(grpcCodes.failedPrecondition, "etcdserver: bad leader transferee"),
 
   wrongDowngradeVersionFormat: row(grpcCodes.invalidArgument, "etcdserver: wrong downgrade target version format"),

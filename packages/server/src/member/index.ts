@@ -1,5 +1,4 @@
 export type { LeaseTimeToLive } from "../state/lease/index.ts";
-export { awaitIsolation } from "./cluster/await-isolation.ts";
 export { confirmLeadership } from "./cluster/confirm-leadership.ts";
 export {
   entriesAfter,

@@ -164,7 +164,7 @@ export class Member implements MemberCore {
     return this.local.services.isReadOnly;
   }
 
-  /** The reason why this member submits no proposals now; undefined if it does. */
+  /** The reason why this member refuses writes now; undefined if it accepts them. */
   get writePause(): string | undefined {
     return this.local.services.writePause;
   }

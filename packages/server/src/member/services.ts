@@ -32,9 +32,8 @@ export interface Service {
    */
   readonly isReadOnly?: boolean;
   /**
-   * The reason why the member must neither submit nor accept proposals now. They wait as during an election; only its own membership
-   * changes pass. At most one service has this property, and it has a reason when it is added. Emit `writesResumed` when
-   * the pause ends.
+   * The reason why the member must refuse proposals now, except those in `pause-exemptions.ts`. At most one service has this property,
+   * and it has a reason when it is added. Emit `writesResumed` when the pause ends.
    */
   readonly writePause?: string | undefined;
 }
@@ -109,7 +108,7 @@ export class Services {
     return this.#ranker?.rankSuccessor?.(id) ?? 1;
   }
 
-  /** The reason why the member must neither submit nor accept proposals now; undefined if it may. */
+  /** The reason why the member must refuse writes now; undefined if it need not. */
   get writePause(): string | undefined {
     return this.#pauser?.writePause;
   }

@@ -44,7 +44,7 @@ export {
 } from "../features/recovery/index.ts";
 export { MemoryArchive } from "../features/testing/index.ts";
 export { AssertionError } from "../lib/assert.ts";
-export { awaitIsolation, MemberCluster, memberPaths, restoreMember } from "../member/index.ts";
+export { MemberCluster, memberPaths, restoreMember } from "../member/index.ts";
 export { baseOptions } from "../member/testing/index.ts";
 export { PeerTransport } from "../peer/index.ts";
 export { WireLinks } from "../peer/testing/index.ts";

@@ -1,7 +1,6 @@
 /** One run of `etcd` in the operations model. It connects the real components as `startServer` does, on simulated ports. */
 import { type Logger, type Member, type MemberPorts, type PeerClient, registerV3, startMember } from "@etcd-ts/server";
 import {
-  awaitIsolation,
   baseOptions,
   type FakeClock,
   Joining,
@@ -126,8 +125,9 @@ export class ServerProcess {
     member.doctor.addFacts(() => localFacts(config, { member, auditFailure: undefined, accessWarnings: () => [] }));
     mutation?.member?.(member);
 
-    const stopWatching = awaitIsolation(member, () => {
-      this.isListening = true;
+    const { leaders, isolation } = member.cluster;
+    const stopWatching = leaders.onMissing(() => {
+      this.isListening ||= isolation.begin();
     });
     try {
       await member.published();
@@ -138,7 +138,7 @@ export class ServerProcess {
     }
 
     stopWatching();
-    member.cluster.isolation.end();
+    isolation.end();
     this.isListening = true;
   }
 

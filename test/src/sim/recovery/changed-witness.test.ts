@@ -61,29 +61,16 @@ test("a recovery on an image from before an orderly witness set is refused, or e
   assert.match(await problemsAt(site, leader), /cannot read the old witness/);
 });
 
-test("a cluster stops watching a removed witness only if every voter has applied the removal", async (t) => {
-  for (const isCut of [false, true]) {
-    const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
-    const { cluster, witness } = leader.member!;
-
-    // Cut the link after the voters have been asked.
-    const link = cluster.witness!;
-    const remove = link.remove.bind(link);
-    t.mock.method(link, "remove", () => {
-      if (isCut) site.isolate(follower);
-      return remove();
-    });
-
-    await site.finish(witness.remove());
-    assert.equal(countOld(leader), isCut ? 1 : 0);
-  }
-});
-
-test("a cluster keeps watching a witness that it removes a moment after that has become unreadable", async () => {
-  const { site, leader } = await RecoverySite.start(pair);
-  hideWitness(site, leader);
+test("a recovery on an image from before an orderly witness remove is refused, or else stops the running cluster", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const copy = copyOn(site, await outdatedImage(site, follower));
   await site.finish(leader.member!.witness.remove());
-  assert.equal(countOld(leader), 1);
+  site.isolate(copy);
+
+  assert.match((await site.recover(copy)).plan!.refusal!, /running/);
+  await site.recover(copy, { acceptsLoss: true });
+  await site.startAlone(copy);
+  assert.deepEqual([leader.process?.waiting?.code, follower.process?.waiting?.code], ["fenced", "fenced"]);
 });
 
 test("doctor warns of an unreadable replaced witness only while a voter that has missed the change is away", async () => {

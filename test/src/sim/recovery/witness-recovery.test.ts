@@ -271,7 +271,7 @@ test("a second recovery is canceled while the first writes to the backup, and do
   await site.put(leader, "new");
   await site.pass(5_000);
   follower.start();
-  await site.logged(/canceled the quorum recovery.*other members may be serving/);
+  await site.logged(/canceled the quorum recovery.*another cluster has written to the backup/);
   await site.until(() => follower.process?.isListening === true);
   assert.match(await problemsAt(site, follower), /its start has canceled the quorum recovery/);
 });

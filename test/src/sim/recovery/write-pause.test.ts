@@ -2,13 +2,18 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
+import { MemoryWitnessStore } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
+import { Terminal } from "../operations/terminal.ts";
 import type { RecoverySite } from "./recovery-site.ts";
 import { allWait, grownRecovery, keepData, partitionedSites, problemsAt } from "./witness-site.ts";
 
 /** Writes through `chosen` as early as it can, and asserts that all `others` wait by then. */
 async function assertTakesOver(site: RecoverySite, chosen: Machine, others: readonly Machine[]): Promise<void> {
-  for (let attempt = 1; (await site.tryPut(chosen, "first")) !== undefined; attempt++) assert.ok(attempt < 5);
+  for (let attempt = 1; (await site.tryPut(chosen, "first")) !== undefined; attempt++) {
+    assert.ok(attempt < 300);
+    await site.pass(200);
+  }
 
   assert.deepEqual(
     others.filter(({ member }) => member !== undefined).map(({ name }) => name),
@@ -71,18 +76,47 @@ test("a member that was down during rejoin --keep-data cannot write through the 
   await assertTakesOver(site, late, majority);
 });
 
-test("a claim that an outage of the store delays prolongs the pause", async () => {
-  const { site, leader, majority } = await grownRecovery();
-  const { clock, storage } = site.world;
-  for (const { host } of majority) storage.cutOff.add(host);
-  await keepData(majority);
-  await site.logged(/cannot overrule the fence/);
+for (const fault of ["unreachable", "full", "unreachable right after the claim"]) {
+  test(`writes stay paused while the witness is ${fault}`, async (t) => {
+    const { site, leader, majority, recovered } = await grownRecovery();
+    const { storage, machines, strangers } = site.world;
+    const cutOffAll = () => {
+      for (const { host } of [...machines, ...strangers]) storage.cutOff.add(host);
+    };
 
-  storage.heal();
-  await site.logged(/automatic action .*overrule-fence/);
-  const claimedMs = clock.nowMs();
-  await site.put(leader, "kept");
-  assert.ok(clock.nowMs() >= claimedMs + 15_000);
+    if (fault === "unreachable") cutOffAll();
+    if (fault === "full")
+      t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+    await keepData(majority);
+    if (fault === "unreachable right after the claim")
+      await site.logged(/automatic action .*overrule-fence/).then(cutOffAll);
+
+    await site.pass(60_000);
+    assert.match((await site.tryPut(leader, "early"))!.message, /writes are paused/);
+
+    t.mock.restoreAll();
+    storage.heal();
+    await assertTakesOver(site, leader, recovered);
+  });
+}
+
+test("the commands that doctor names for a lost witness end the pause", async () => {
+  const { site, majority, recovered } = await grownRecovery();
+  const terminal = new Terminal(site.world);
+  for (const machine of recovered) machine.stop();
+  for (const { host } of majority) site.world.storage.cutOff.add(host);
+  await keepData(majority);
+  await site.pass(30_000);
+
+  const follower = majority.find(({ member }) => !member!.isLeader)!;
+  const advice = /run etcdctl witness remove, and then etcdctl witness forget (\S+)/;
+  const [, folder = ""] = advice.exec(await problemsAt(site, follower))!;
+  const witness = (...args: string[]) => terminal.etcdctlAt([follower], ["witness", ...args]);
+  await assert.rejects(site.finish(follower.member!.witness.forget(folder)), /still the current witness/);
+
+  assert.equal((await witness("remove")).code, 0);
+  assert.equal((await witness("forget", folder)).code, 0);
+  await site.put(follower, "kept");
 });
 
 test("a lease that is shorter than the pause has its whole TTL afterwards", async () => {

@@ -27,7 +27,9 @@ export function createOpsMember(member: Member, process: OpsProcess): OpsMember 
     read: async ({ serializable }) => {
       // The health check must take the same code path as a client's read. The data that it reads does not matter.
       if (!serializable) {
-        if (member.writePause !== undefined && member.leaderId !== 0n) return member.writePause;
+        const { writePause, leaderId } = member;
+        if (writePause !== undefined && leaderId !== 0n)
+          return etcdError("writesPaused", { detail: writePause }).message;
 
         // Fail immediately if the member is isolated or cannot apply entries, because the health probe would time out before the read
         // does.

@@ -3,7 +3,7 @@
  * so a token is valid on this member only, while the users and roles are unchanged, and for a few methods. Each call still needs its
  * usual permission.
  *
- * - An isolated member's token covers reads, status and snapshots, while there is no leader or writes are paused.
+ * - An isolated member's token covers reads, status and snapshots, while there is no leader.
  * - A diagnostic token, which `etcdctl doctor` requests, covers only the status of members. It reads no key.
  */
 import { etcdError, methodRulesOf, services } from "@etcd-ts/proto";
@@ -38,10 +38,9 @@ export class LocalLogins {
     this.#tokens = new SimpleTokens({ nowMs: () => clock.wallMs() }, { ttlMs, countMax: 10_000 });
   }
 
-  /** Whether this member is isolated and cannot commit a login, in which case every login gets a local token. */
+  /** Whether this member is isolated and has no leader, in which case every login gets a local token. */
   get isActive(): boolean {
-    const { cluster, leaderId, writePause } = this.#member;
-    return cluster.isolation.isActive && (leaderId === 0n || writePause !== undefined);
+    return this.#member.cluster.isolation.isActive && this.#member.leaderId === 0n;
   }
 
   /** Returns a token for a user whose password matched at the current auth revision. */

@@ -1,24 +1,28 @@
-/** Opens the client listeners once: when the member is ready, or earlier if it enters isolated mode. */
+/** Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. */
 import type { FullMember } from "../../features/index.ts";
-import { awaitIsolation } from "../../member/index.ts";
 import type { ClientServer } from "../client/client-server.ts";
 
 /** Decides when a starting server begins to accept clients. */
 export class ListenerOpening {
-  readonly #member: FullMember;
+  readonly #cluster: FullMember["cluster"];
   readonly #clients: ClientServer;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
 
-  constructor(member: FullMember, clients: ClientServer) {
-    this.#member = member;
+  constructor({ cluster }: FullMember, clients: ClientServer) {
+    this.#cluster = cluster;
     this.#clients = clients;
   }
 
-  /** Opens the listeners if the member enters isolated mode: see `awaitIsolation`. Never resolves; rejects if opening fails. */
+  /**
+   * Opens the listeners after three election timeouts without a leader, if the member can enter isolated mode. Never resolves;
+   * rejects if opening fails.
+   */
   openWhenIsolated(): Promise<never> {
+    const { leaders, isolation } = this.#cluster;
     return new Promise((_resolve, reject) => {
-      this.#stopWatching = awaitIsolation(this.#member, () => {
+      this.#stopWatching = leaders.onMissing(() => {
+        if (this.#opening !== undefined || !isolation.begin()) return;
         this.#opening = this.#clients.open();
         this.#opening.catch(reject);
       });
@@ -28,7 +32,7 @@ export class ListenerOpening {
   /** Opens the listeners of a member that is ready, unless they are open already. */
   async open(): Promise<void> {
     this.#stopWatching();
-    this.#member.cluster.isolation.end();
+    this.#cluster.isolation.end();
     this.#opening ??= this.#clients.open();
     await this.#opening;
   }

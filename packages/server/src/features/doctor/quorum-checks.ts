@@ -1,4 +1,5 @@
 /** The checks of the quorum and of the witness. They never assume that an unresponsive member is down. */
+import { etcdError } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { degradedRisk } from "../witness/index.ts";
 import { type Access, inspect, type Step } from "./advice.ts";
@@ -10,6 +11,7 @@ const critical = { check: "quorum", severity: "critical" } as const;
 const fencedRisk =
   "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
   "Choose between the two histories (docs/disaster-recovery.md)";
+const pausedText = etcdError("writesPaused").text;
 
 /** Reports a cluster that cannot commit entries, and warns about a two-voter cluster without a witness. */
 export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault> {
@@ -23,6 +25,9 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   } else if (usesJournal) {
     const message = "No member can serve writes. Check the PostgreSQL database; the servers' logs have the error.";
     yield { ...critical, message, steps: saveSteps(view, access) };
+  } else if (hasLeader && view.results.some(({ examination }) => examination?.commit?.error.startsWith(pausedText))) {
+    const message = "The cluster has a leader, but its writes are paused.";
+    yield { ...critical, message, steps: [inspect("doctor")] };
   } else if (hasLeader) {
     const message =
       "The cluster has a leader, but a write did not commit in time. Check the disks of the voters, and their connections to the leader.";

@@ -85,11 +85,9 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     return { loss: "unknown", oldWitness: { type: "clear" } };
   }
 
-  if (request !== undefined && !acceptsLoss && hasWorsened(request, { plan, backup }))
-    return {
-      refusal:
-        "it can now lose more writes than when it was requested, so other members may be serving: reconnect or start them, or request it again",
-    };
+  const worsening = request === undefined || acceptsLoss ? undefined : worseningOf(request, { plan, backup });
+  if (worsening !== undefined)
+    return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
   if (superseded.length > 0) await beginTakeover({ disk, memberDir });
 
@@ -112,14 +110,19 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   return { loss: "none", oldWitness };
 }
 
-/** Returns whether a recovery can lose more than the operator was told when it was requested. */
-function hasWorsened(
+/** Returns the evidence and the advice if a recovery can lose more than the operator was told when it was requested. */
+function worseningOf(
   { loss, backupIndex, othersEndMs = Number.POSITIVE_INFINITY }: RecoveryRequest,
   { plan, backup }: { readonly plan: RecoveryPlan; readonly backup: BackupFinding | undefined },
-): boolean {
-  if (loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(loss)) return true;
-  if (backupIndex === undefined || backup === undefined || backup instanceof Error) return false;
-  return backup.index > Math.max(backupIndex, plan.index) || backup.othersEndMs > othersEndMs;
+): string | undefined {
+  if (backupIndex !== undefined && backup !== undefined && !(backup instanceof Error)) {
+    const hasGrown = backup.index > Math.max(backupIndex, plan.index) || backup.othersEndMs > othersEndMs;
+    if (hasGrown)
+      return "because another cluster has written to the backup since: reconnect to it, or stop it before you request a recovery again";
+  }
+
+  const isWorse = loss !== undefined && lossLevels.indexOf(plan.loss) > lossLevels.indexOf(loss);
+  return isWorse ? "so other members may be serving: reconnect or start them, or request it again" : undefined;
 }
 
 /**

@@ -21,26 +21,16 @@ const followUpMs = 1_000;
 /** How long a read may take before the witness counts as unreadable. It is below the timeout of a check by `doctor`. */
 export const slowReadMs = 3_000;
 
-/** The subject of a watch, and its connections. */
-interface WatchParts {
-  readonly ports: WitnessPorts;
-  readonly witness: OldWitness;
-  /** Called when the watch writes the claim, or finds it although its previous check has not. */
-  onClaimFound(): void;
-}
-
 /** One member's watch of one old witness. */
 export class OldWitnessWatch {
   readonly #member: Member;
   readonly #ports: WitnessPorts;
   readonly #witness: OldWitness;
-  readonly #onClaimFound: () => void;
   #dueMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
   /** Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded. */
   #hasClaim: boolean;
-  /** Whether the last read that succeeded has found a fence, and this cluster's claim. */
-  #wasHeld = false;
+  #hasChecked = false;
   /** Whether the last check would have written the claim, if the member had had a leader. */
   #needsLeader = false;
   /** Why the last check has failed; empty if it has not. */
@@ -52,11 +42,10 @@ export class OldWitnessWatch {
   /** The observation of the survivor's original, while the recovery may be a drill. */
   #original = new OriginalWatch();
 
-  constructor(member: Member, { ports, witness, onClaimFound }: WatchParts) {
+  constructor(member: Member, { ports, witness }: { ports: WitnessPorts; witness: OldWitness }) {
     this.#member = member;
     this.#ports = ports;
     this.#witness = witness;
-    this.#onClaimFound = onClaimFound;
     this.#hasClaim = witness.pending === undefined;
   }
 
@@ -68,15 +57,21 @@ export class OldWitnessWatch {
     const failure = this.#failure;
     if (this.#needsLeader || (this.#hasClaim && (failure === "" || !this.#mayBeFenced))) return undefined;
 
+    const removal = this.#member.membership.witness?.id === id ? "etcdctl witness remove, and then " : "";
     const message =
-      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable. If it is lost for good, make sure that no ` +
-      `member with another history can start, and run etcdctl witness forget ${folderOf(id)}`;
+      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. If it is lost for good, make sure that no ` +
+      `member with another history can start, and run ${removal}etcdctl witness forget ${folderOf(id)}`;
     return { message, command: "", loses: "", isCritical: false };
   }
 
-  /** Whether the cluster lacks the claim, although the store works. */
-  get isClaiming(): boolean {
-    return !this.#hasClaim && this.#error === "";
+  /**
+   * Whether another cluster would find out in this witness that it was given up. `confirmed`: the last check has found this cluster's
+   * claim, or no other cluster is suspected. `reading`: the next check is in progress.
+   */
+  get claimState(): "confirmed" | "reading" | "unconfirmed" {
+    if (this.#hasClaim && !this.#mayBeFenced) return "confirmed";
+    if (!this.#hasClaim || !this.#hasChecked || this.#error !== "") return "unconfirmed";
+    return this.#readingSinceMs === undefined ? "confirmed" : "reading";
   }
 
   /** Starts a check if one is due. */
@@ -141,6 +136,7 @@ export class OldWitnessWatch {
     if (outcome instanceof Error) return this.#noteFailure(outcome);
 
     this.#error = "";
+    this.#hasChecked = true;
     this.#dueMs = clock.nowMs() + outcome;
   }
 
@@ -165,8 +161,6 @@ export class OldWitnessWatch {
     const claim = await checkClaim(place, witness);
     this.#readingSinceMs = undefined;
     this.#hasClaim = claim.kind === "held" || claim.kind === "unfenced";
-    if (claim.kind === "held" && !this.#wasHeld) this.#onClaimFound();
-    this.#wasHeld = claim.kind === "held";
 
     if (this.#hasClaim) {
       const isRecorded = witness.pending === undefined && witness.retirement === undefined;
@@ -200,8 +194,6 @@ export class OldWitnessWatch {
     if ((await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
 
     this.#hasClaim = await writeClaim(place, witness, found);
-    if (this.#hasClaim) this.#onClaimFound();
-
     const action = witness.owner === undefined ? "overrule-fence" : "fence-witness";
     if (this.#hasClaim && !member.lifetime.isOver)
       recordAction(member, {

@@ -15,7 +15,6 @@ export class OldWitnesses implements Service {
   readonly #watches = new WeakMap<OldWitness, OldWitnessWatch>();
   /** Whether the member is forcing a new cluster, and may not have applied its change of the old witnesses yet. */
   #isForcing: boolean;
-  #claimFoundMs = Number.NEGATIVE_INFINITY;
 
   constructor(member: Member, witness: WitnessOptions | undefined) {
     this.#member = member;
@@ -27,10 +26,9 @@ export class OldWitnesses implements Service {
     for (const watch of this.#currentWatches()) watch.tick();
   }
 
-  /** The latest time at which the cluster may have written a claim. It is the present while a store that works lacks one. */
-  get claimedMs(): number {
-    const isClaiming = this.#currentWatches().some((watch) => watch.isClaiming);
-    return isClaiming ? this.#ports.clock.nowMs() : this.#claimFoundMs;
+  /** The state of the cluster's claim to each old witness. */
+  get claimStates(): OldWitnessWatch["claimState"][] {
+    return this.#currentWatches().map(({ claimState }) => claimState);
   }
 
   /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */
@@ -50,13 +48,8 @@ export class OldWitnesses implements Service {
     if (membership.oldWitnesses.length === 0 || this.#isForcing || membership.member(member.memberId) === undefined)
       return [];
 
-    const ports = this.#ports;
-    const onClaimFound = () => {
-      this.#claimFoundMs = ports.clock.nowMs();
-    };
-
     return membership.oldWitnesses.map((witness) => {
-      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports, witness, onClaimFound });
+      const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports: this.#ports, witness });
       this.#watches.set(witness, watch);
       return watch;
     });

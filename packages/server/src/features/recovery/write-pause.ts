@@ -10,15 +10,15 @@ import { endTakeover, type Witness } from "../witness/index.ts";
 import { signOfLifeMs } from "./consult-witness.ts";
 import type { OldWitnesses } from "./old-witnesses.ts";
 
-const reason = `writes are paused until a cluster with another history has had ${signOfLifeMs / 1000} s to find out that it was given up`;
+const reason = `a cluster with another history may be serving, until the old witness has shown for ${signOfLifeMs / 1000} s that it was given up`;
 
 /** The services that know whether the cluster has claimed its witnesses. */
 interface PauseParts {
   readonly witness: Pick<Witness, "hasUnrecordedFence">;
-  readonly oldWitnesses: Pick<OldWitnesses, "claimedMs">;
+  readonly oldWitnesses: Pick<OldWitnesses, "claimStates">;
 }
 
-/** The pause of one member. It ends `signOfLifeMs` after the election of a leader, or after the last claim if that is later. */
+/** The pause of one member. It ends when the member has had a leader, and has found all its claims, for `signOfLifeMs`. */
 export class WritePause implements Service {
   writePause: string | undefined = reason;
   readonly #member: Member;
@@ -34,12 +34,16 @@ export class WritePause implements Service {
 
   /** The pause as a problem for `doctor`, while it lasts. */
   get problems(): doctorpb.Problem[] {
-    const message = `${reason}. They resume that long after the election of a leader`;
+    const remedy =
+      this.#member.leaderId === 0n
+        ? "That takes a majority of the members. If there is none, stop this one, and run etcdutl recover-quorum --accept-data-loss on it"
+        : "Wait, unless a member cannot use that witness";
+    const message = `writes are paused: ${reason}. ${remedy}`;
     return this.writePause === undefined ? [] : [{ message, command: "", loses: "", isCritical: false }];
   }
 
   start(): void {
-    this.#member.ports.log.warn(reason);
+    this.#member.ports.log.warn("writes are paused", { reason });
   }
 
   tick(): void {
@@ -48,10 +52,12 @@ export class WritePause implements Service {
     const { leaderId, ports, options, events } = this.#member;
     const { clock, disk, log } = ports;
     const { witness, oldWitnesses } = this.#parts;
+    const { claimStates } = oldWitnesses;
+    if (leaderId === 0n || witness.hasUnrecordedFence || claimStates.includes("unconfirmed"))
+      this.#sinceMs = clock.nowMs();
 
-    const cannotClaim = leaderId === 0n || witness.hasUnrecordedFence;
-    this.#sinceMs = Math.max(this.#sinceMs, cannotClaim ? clock.nowMs() : oldWitnesses.claimedMs);
-    if (clock.nowMs() < this.#sinceMs + signOfLifeMs) return;
+    // A read that hangs may mean that the other cluster cannot read the witness either.
+    if (clock.nowMs() < this.#sinceMs + signOfLifeMs || claimStates.includes("reading")) return;
 
     this.writePause = undefined;
     log.info("writes have resumed");

@@ -4,11 +4,10 @@
  *
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
-import type { witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
-import { waitMs, within } from "../../lib/wait.ts";
-import { catchUp, type Member, type ReportSection, recordAction, type WitnessLink } from "../../member/index.ts";
-import { formatId, type OldWitness, type Retirement, type WitnessSetting } from "../../state/membership/index.ts";
+import { within } from "../../lib/wait.ts";
+import { catchUp, type Member, recordAction } from "../../member/index.ts";
+import type { OldWitness, Retirement, WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { decodeRecord } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
@@ -16,9 +15,8 @@ import { witnessSections } from "./witness-peers.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
-/** The time in which the witness and the voters must respond before a change. Twice that is below the default timeout of `etcdctl`. */
+/** The time in which the witness and the voters must respond before a change. It is well below the default timeout of `etcdctl`. */
 const inquiryMsMax = 2_000;
-const pollMs = 50;
 
 /** The ways to read and to replace the member's witness. */
 export interface RetirementParts {
@@ -50,72 +48,35 @@ export class WitnessRetirement {
     if (ports.clock.nowMs() >= this.#overrulesAtMs) void this.#overrule(monitor);
   }
 
-  /** Records the current witness as an old one, before an operator replaces it. Rejects if that fails. */
-  async beforeReplacement(): Promise<void> {
-    const monitor = this.#parts.monitor();
-    if (monitor !== undefined) await this.#retire(monitor);
-  }
-
   /**
-   * Removes the witness. The cluster keeps watching it, unless it was read without a fence, and every voter has applied the removal.
-   * Rejects if the removal fails.
+   * Records the current witness as an old one, before an operator replaces or removes it. Rejects if that fails. It asks the witness and
+   * the voters now, because the last known state may be seconds old.
    */
-  async remove(link: WitnessLink): Promise<void> {
-    const monitor = this.#parts.monitor();
-    const isOrderly = monitor !== undefined && (await this.#retire(monitor));
-
-    const failure = await link.remove();
-    if (failure !== undefined) throw failure;
-
-    // If this change fails, the witness is merely watched for longer.
-    if (isOrderly && (await this.#isRemovedEverywhere(monitor.setting.id)))
-      await link.changeOld({ type: "forget", id: monitor.setting.id });
-  }
-
-  /**
-   * Records the witness as an old one, and resolves with whether it was read without a fence and every voter has responded. It asks both
-   * now, because the last known state may be seconds old.
-   */
-  async #retire(monitor: WitnessMonitor): Promise<boolean> {
+  async beforeChange(): Promise<void> {
     const member = this.#member;
+    const monitor = this.#parts.monitor();
+    if (monitor === undefined) return;
+
     const reading = monitor.inspect().then(({ payload }) => isFenced(decodeRecord(payload)));
-    const [hasFence, reports] = await Promise.all([
+    const [hasFence, absentIds] = await Promise.all([
       within(member.ports.clock, inquiryMsMax, reading).catch(() => undefined),
-      this.#askVoters(witnessSections.last, inquiryMsMax),
+      this.#absentVoters(),
     ]);
 
-    const absentIds = reports.filter(({ isAbsent }) => isAbsent).map(({ id }) => id);
     const isKnownFenced = hasFence === true || monitor.fence !== undefined;
     await this.#recordAsOld(monitor, isKnownFenced ? undefined : { index: member.appliedIndex, absentIds });
-    return hasFence === false && !isKnownFenced && absentIds.length === 0;
   }
 
-  /** Resolves with whether every other voter confirms in time that it no longer uses a witness. */
-  async #isRemovedEverywhere(witnessId: bigint): Promise<boolean> {
-    const { clock } = this.#member.ports;
-
-    // Release 1.1 serves only the section `checked`. Without a witness, that section costs nothing.
-    for (const endMs = clock.nowMs() + inquiryMsMax; clock.nowMs() < endMs; await waitMs(clock, pollMs)) {
-      const reports = await this.#askVoters(witnessSections.checked, endMs - clock.nowMs());
-      if (reports.some(({ isAbsent }) => isAbsent)) return false;
-      if (reports.every(({ inUse }) => inUse !== formatId(witnessId))) return true;
-    }
-    return false;
-  }
-
-  /** Asks every other voter for the ID of the witness that it uses. */
-  #askVoters(
-    section: ReportSection<witnesspb.WitnessReport>,
-    timeoutMs: number,
-  ): Promise<{ id: bigint; isAbsent: boolean; inUse: string | undefined }[]> {
+  /** Resolves with the IDs of the voters that do not respond in time. */
+  async #absentVoters(): Promise<bigint[]> {
     const member = this.#member;
     const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
 
     const requests = others.map(async ({ id }) => {
-      const result = await within(member.ports.clock, timeoutMs, member.reportOf(id, section));
-      return { id, isAbsent: result === undefined || result.state === "failed", inUse: result?.value?.id };
+      const result = await within(member.ports.clock, inquiryMsMax, member.reportOf(id, witnessSections.last));
+      return result === undefined || result.state === "failed" ? [id] : [];
     });
-    return Promise.all(requests);
+    return (await Promise.all(requests)).flat();
   }
 
   /**

@@ -220,7 +220,11 @@ export class Witness implements Service {
 
   /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
   async remove(): Promise<void> {
-    await this.#retirement.remove(this.#linkForChange());
+    const link = this.#linkForChange();
+    await this.#retirement.beforeChange();
+
+    const failure = await link.remove();
+    if (failure !== undefined) throw failure;
   }
 
   /** Stops watching the old witness that has this folder. Rejects with an `EtcdError`. */
@@ -229,7 +233,11 @@ export class Witness implements Service {
     const behind = await catchUp(this.#member);
     if (behind !== undefined) throw behind;
 
-    const witness = this.#member.membership.oldWitnesses.find(({ id }) => folderOf(id) === folder.replace(/\/$/, ""));
+    const isMeant = ({ id }: WitnessSetting) => folderOf(id) === folder.replace(/\/$/, "");
+    if (link.setting !== undefined && isMeant(link.setting))
+      throw refused('it is still the current witness; run "etcdctl witness set" or "etcdctl witness remove" first');
+
+    const witness = this.#member.membership.oldWitnesses.find(isMeant);
     if (witness === undefined) throw refused('no old witness has that folder; "etcdctl witness status" lists them');
 
     const failure = await link.changeOld({ type: "forget", id: witness.id });
@@ -254,7 +262,7 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
-    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeReplacement();
+    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeChange();
 
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;

@@ -14,6 +14,7 @@ import type { Membership, ReadonlyMember } from "../../state/membership/index.ts
 import type { EarlyElection } from "../election/early-election.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
 import type { WitnessLink } from "../raft/witness-link.ts";
+import { isExemptEntry } from "../requests/pause-exemptions.ts";
 import type { Services } from "../services.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
@@ -115,13 +116,16 @@ export class MemberPeers implements PeerReceiver {
   }
 
   /**
-   * Returns whether a message carries proposals while writes are paused, or from a sender that is not in the member list, such as a
+   * Returns whether a message carries writes while those are paused, or proposals from a sender that is not in the member list, such as a
    * member that has joined a clone of this cluster. A real member is never mistaken for one: it forwards proposals only after it has
    * heard from the leader, so the leader has already applied its addition.
    */
-  #isUnwantedProposal({ type, from }: Message): boolean {
+  #isUnwantedProposal({ type, from, entries }: Message): boolean {
     const { membership, services } = this.#parts;
-    const isProposal = type === MessageType.prop || type === forwardTypes.forward;
-    return isProposal && (services.writePause !== undefined || membership.member(from) === undefined);
+    if (type !== MessageType.prop && type !== forwardTypes.forward) return false;
+
+    return (
+      membership.member(from) === undefined || (services.writePause !== undefined && !entries.every(isExemptEntry))
+    );
   }
 }

@@ -44,7 +44,7 @@ export class LeaderTasks {
 
   /**
    * Starts the tasks; running timers are not restarted. A read-only cluster replicates expiry from its primary instead. Leases do not
-   * count down while writes are paused, because their holders may be unable to renew them.
+   * count down while writes are paused, because a load balancer sends no client to a member that is not ready.
    */
   #lead(): void {
     const { services } = this.#core.local;

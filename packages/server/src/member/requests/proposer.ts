@@ -1,7 +1,7 @@
 /**
  * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
- * one fsync. Proposals stay queued while there is no leader, backend commits are lagging, or writes are paused. A batch that the log proves
- * lost returns to the queue, with its original request IDs and deadlines (ADR 0035).
+ * one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that the log proves lost returns
+ * to the queue, with its original request IDs and deadlines (ADR 0035).
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
@@ -15,6 +15,7 @@ import type { Lifetime } from "../lifetime.ts";
 import type { LeaderView, ReplicatedLog, Submission } from "../replicated-log.ts";
 import type { Services } from "../services.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
+import { isExemptField } from "./pause-exemptions.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
 
@@ -112,7 +113,7 @@ export class Proposer {
 
   /**
    * Queues a request for the end of this event-loop turn. `done` is called once, when the request is applied or fails. It fails
-   * immediately if the member has stopped, the entry is too large, the queue is full, or the apply lag exceeds
+   * immediately if the member has stopped, writes are paused, the entry is too large, the queue is full, or the apply lag exceeds
    * `applyLagMax`.
    */
   add(proposal: Proposal, done: ProposalDone, entryBytesMax: number = this.#entryBytesMax): void {
@@ -136,8 +137,10 @@ export class Proposer {
 
   /** Returns the error if a proposal cannot be queued, or else undefined. The apply lag is checked before the size, as in etcd. */
   #refusalOf({ field, data }: Proposal, entryBytesMax: number): Error | undefined {
-    const { replicatedLog, lifetime } = this.#parts;
+    const { replicatedLog, lifetime, services } = this.#parts;
     if (lifetime.isOver) return etcdError("stopped");
+    if (services.writePause !== undefined && !isExemptField(field))
+      return etcdError("writesPaused", { detail: services.writePause });
     if (replicatedLog.applyLag > applyLagMax) return etcdError("requestTooManyRequests");
 
     if (data.length > entryBytesMax) {
@@ -183,9 +186,8 @@ export class Proposer {
   /** Submits the queue in batches. Whatever the log does not accept stays queued, in order. */
   #flush(): void {
     this.#isScheduled = false;
-    const { clock, replicatedLog, leader, commitScheduler, services } = this.#parts;
+    const { clock, replicatedLog, leader, commitScheduler } = this.#parts;
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
-    if (services.writePause !== undefined) return;
 
     const queue = this.#queue;
     const isLate = clock.nowMs() - this.#queuedSinceMs > promptMs;
