@@ -7,6 +7,9 @@ import { type Release, upgraded } from "./releases.ts";
 import { catchUpBySnapshot, checkRollingUpgrade, logIn, type Stage, serveUnder } from "./rolling-upgrade.ts";
 import { rootPassword } from "./v2-requests.ts";
 
+/** The leader compares the members' old witnesses every 30 s. */
+const repairMsMax = 90_000;
+
 /**
  * Checks that members that bootstrapped with `--join` keep their IDs during an upgrade, and afterwards admit and promote a member
  * of the old release.
@@ -59,6 +62,32 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
+/** Moves the witness while the old release leads, and checks that both members watch the former one after the upgrade. */
+export function checkWitnessMove(release: Release, { dir }: Resources): Promise<string> {
+  const url = `file://${dir}`;
+
+  return checkRollingUpgrade(release, {
+    flags: ["--witness-url", url],
+    size: 2,
+
+    async upgrade(stage) {
+      const { cluster, supervisor } = stage;
+      const [first, second] = cluster.members as [ClusterMember, ClusterMember];
+      await loseLeader(stage, first, "SIGTERM");
+      await supervisor.start(first, upgraded);
+      await expectWitnessReady(first);
+      await runWitnessCommand(first, "set", url);
+
+      await loseLeader(stage, second, "SIGTERM");
+      await supervisor.start(second, upgraded);
+      for (const member of cluster.members) {
+        const check = async () => /^old witness: /m.test(await runWitnessCommand(member, "status")) || undefined;
+        await eventually(`${member.name} watches the old witness`, check, repairMsMax);
+      }
+    },
+  });
+}
+
 /** Makes `member` the leader, then stops it with `signal`. The other member must keep accepting writes alone. */
 async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await serveUnder(stage, member);
@@ -68,14 +97,16 @@ async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM"
   await stage.load.expectProgress();
 }
 
-async function expectWitnessReady({ endpoint }: ClusterMember): Promise<void> {
-  const args = ["--endpoints", endpoint, "--user", `root:${rootPassword}`, "witness", "status"];
+async function expectWitnessReady(member: ClusterMember): Promise<void> {
+  await eventually("the witness is ready", () => runWitnessCommand(member, "status"));
+}
 
-  await eventually("the witness is ready", async () => {
-    const { code, stdout, stderr } = await runProgram(bin("etcdctl"), args);
-    assert.equal(code, 0, stdout + stderr);
-    return true;
-  });
+/** Runs a subcommand of `etcdctl witness`, and returns its output. Rejects unless it exits with 0. */
+async function runWitnessCommand({ endpoint }: ClusterMember, ...args: string[]): Promise<string> {
+  const access = ["--endpoints", endpoint, "--user", `root:${rootPassword}`];
+  const { code, stdout, stderr } = await runProgram(bin("etcdctl"), [...access, "witness", ...args]);
+  assert.equal(code, 0, stdout + stderr);
+  return stdout;
 }
 
 /** Upgrades members with `--io-threads 2`, and checks that both builds run the threads. Uses the Node in `ETCD_TS_NODE_LTS`, if set. */
