@@ -23,7 +23,7 @@ import { type JournalStart, startJournalServer } from "./journal/index.ts";
 import { type ClientTraffic, createOverload, limitPendingWrites, type Overload, trackTraffic } from "./limits/index.ts";
 import { noticeCancellation, OldWitnesses, OldWitnessRepair, WritePause } from "./recovery/index.ts";
 import { Replica, type ReplicaSource } from "./replica/index.ts";
-import { isTakingOver, Witness, type WitnessOptions } from "./witness/index.ts";
+import { type FenceAddress, readTakeovers, Witness, type WitnessOptions } from "./witness/index.ts";
 
 /** The ports that only optional features use. */
 export interface FeaturePorts {
@@ -66,8 +66,8 @@ export type FullMember = Member & Features;
 
 /** The ports that `createFeatures` needs. `peerClient` is optional, because a journal server has none. */
 interface CreatingPorts extends FeaturePorts, Partial<Pick<MemberPorts, "peerClient">> {
-  /** Whether the member must start with a `WritePause`. */
-  readonly pausesWrites?: boolean;
+  /** The takeovers of the data directory, which pause writes from the start. */
+  readonly takeovers?: readonly FenceAddress[];
 }
 
 /** Creates the features of a fully constructed member, and adds their services to it. */
@@ -87,14 +87,14 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
   const witness = new Witness(member, ports.witness);
   const oldWitnesses = new OldWitnesses(member, ports.witness);
   const repair = new OldWitnessRepair(member);
-  const pause = ports.pausesWrites === true ? new WritePause(member, { witness, oldWitnesses }) : undefined;
+  const pause = new WritePause(member, { takeovers: ports.takeovers ?? [], oldWitnesses });
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);
 
   const rejoin = ports.peerClient && new RejoinCheck(member, ports.peerClient);
   const cancellation = noticeCancellation(member);
   const doctor = new Doctor(member, ports.peerClient);
   doctor.addFacts(() => ({ targetVoters: autopilot?.settings.targetVoters ?? 0 }));
-  doctor.addFacts(() => ({ problems: [...cancellation(), ...(pause?.problems ?? [])] }));
+  doctor.addFacts(() => ({ problems: [...cancellation(), ...pause.problems] }));
   doctor.addCheck("witness", async () => ({ witness: await witness.checkedReport() }));
   doctor.addCheck("members", async () => ({ problems: await oldWitnesses.problems() }));
   doctor.addCheck("joining", async () => ({ rejoinObstacles: (await rejoin?.obstacles()) ?? [] }));
@@ -117,8 +117,8 @@ export async function startMember(
   options: MemberOptions,
   callbacks: MemberCallbacks,
 ): Promise<FullMember> {
-  const pausesWrites = await isTakingOver({ disk: ports.disk, memberDir: memberPaths(options).member });
-  const create = withFeatures({ ...ports, pausesWrites });
+  const takeovers = await readTakeovers({ disk: ports.disk, memberDir: memberPaths(options).member });
+  const create = withFeatures({ ...ports, takeovers });
   return await startRaftMember({ extensions, ...ports }, options, { ...callbacks, create });
 }
 

@@ -22,6 +22,8 @@ export interface Supersession {
   readonly mayKeepData: boolean;
   /** Identifies the evidence in the witness, if that is the cause, so that an operator can overrule exactly that. */
   readonly fence?: string;
+  /** The hexadecimal ID of that witness. */
+  readonly witnessId?: string;
 }
 
 /** One kind of event. Listeners run synchronously, in the order in which they subscribed. */
@@ -46,8 +48,8 @@ export class MemberEvents {
   readonly leaderChanged = new MemberEvent();
   /** Emitted when the cluster becomes read-only or writable (`Services.isReadOnly`). */
   readonly readOnlyChanged = new MemberEvent();
-  /** Emitted when a pause of writes ends (`Services.writePause`). */
-  readonly writesResumed = new MemberEvent();
+  /** Emitted when a pause of writes begins or ends (`Services.writePause`). */
+  readonly writePauseChanged = new MemberEvent();
   readonly termChanged = new MemberEvent();
   /** Emitted when this member is the leader and has stalled, so that it should transfer leadership. */
   readonly leaderStalled = new MemberEvent();

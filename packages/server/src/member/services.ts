@@ -32,8 +32,8 @@ export interface Service {
    */
   readonly isReadOnly?: boolean;
   /**
-   * The reason why the member must refuse proposals now, except those in `pause-exemptions.ts`. At most one service has this property,
-   * and it has a reason when it is added. Emit `writesResumed` when the pause ends.
+   * The reason why the member must refuse proposals now, except those in `pause-exemptions.ts`. At most one service has this property.
+   * Emit `writePauseChanged` when it changes.
    */
   readonly writePause?: string | undefined;
 }
@@ -60,7 +60,7 @@ export class Services {
         assert(this.#ranker === undefined, "at most one service ranks successors");
         this.#ranker = service;
       }
-      if (service.writePause !== undefined) {
+      if ("writePause" in service) {
         assert(this.#pauser === undefined, "at most one service pauses writes");
         this.#pauser = service;
       }

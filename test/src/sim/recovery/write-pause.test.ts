@@ -2,11 +2,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest } from "@etcd-ts/proto";
-import { MemoryWitnessStore } from "@etcd-ts/server/testing";
+import { formatId, MemoryWitnessStore } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
+import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
-import type { RecoverySite } from "./recovery-site.ts";
-import { allWait, grownRecovery, keepData, partitionedSites, problemsAt } from "./witness-site.ts";
+import { RecoverySite } from "./recovery-site.ts";
+import {
+  allWait,
+  copyOn,
+  grownRecovery,
+  keepData,
+  outdatedImage,
+  pair,
+  partitionedSites,
+  problemsAt,
+} from "./witness-site.ts";
 
 /** Writes through `chosen` as early as it can, and asserts that all `others` wait by then. */
 async function assertTakesOver(site: RecoverySite, chosen: Machine, others: readonly Machine[]): Promise<void> {
@@ -154,4 +164,58 @@ test("a recovery that has found a rival commits only when that has stopped, even
   });
   leader.start();
   await assertTakesOver(site, leader, recovered);
+});
+
+test("a member that was down during rejoin --keep-data keeps the pause when it becomes the leader", async (t) => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const [, early, late] = recovered as [Machine, Machine, Machine];
+  late.stop();
+  await keepData(majority);
+  await allWait(site, [survivor, early], "abandoned");
+
+  // It cannot read the witness, and the others cannot write to it.
+  site.world.storage.cutOff.add(late.host);
+  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  await keepData([survivor, early]);
+  late.start();
+  await site.pass(20_000);
+  await new Terminal(site.world).etcdctlAt(recovered, ["move-leader", formatId(late.member!.memberId)]);
+  assert.ok(late.member!.isLeader);
+  assert.match((await site.tryPut(late, "early"))!.message, /writes are paused/);
+
+  t.mock.restoreAll();
+  await assertTakesOver(site, late, majority);
+});
+
+test("rejoin --keep-data on a straggler does not pause the cluster again", async () => {
+  const { site, survivor, majority, recovered } = await grownRecovery();
+  const [, early, late] = recovered as [Machine, Machine, Machine];
+  await keepData(majority);
+  await allWait(site, recovered, "abandoned");
+  await keepData([survivor, early]);
+  await site.put(survivor, "kept");
+  await site.pass(2_000);
+
+  site.log.length = 0;
+  await keepData([late]);
+  await site.put(late, "later");
+  assert.doesNotMatch(site.log.join("\n"), new RegExp(`${survivor.name}@\\S+ writes are paused`));
+});
+
+test("writes stay paused while a witness that was replaced in good order, and then fenced, is unreachable", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  const copy = copyOn(site, await outdatedImage(site, follower));
+  await site.finish(leader.member!.witness.set(witnessUrl));
+  site.isolate(copy);
+  await site.recover(copy, { acceptsLoss: true });
+  await site.startAlone(copy);
+
+  for (const { host } of [leader, follower]) site.world.storage.cutOff.add(host);
+  await keepData([leader, follower]);
+  await site.pass(60_000);
+  assert.match(await problemsAt(site, leader), /etcdctl witness forget/);
+  assert.match((await site.tryPut(leader, "early"))!.message, /writes are paused/);
+
+  site.world.storage.heal();
+  await assertTakesOver(site, leader, [copy]);
 });

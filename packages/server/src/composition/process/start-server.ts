@@ -156,7 +156,11 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };
     declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
     await Promise.race([publish(member, parts), removal.asError(member), listeners.openWhenIsolated()]);
-    await recordLegacyMachine(member, { config, ...ports });
+
+    // An operator may need the client port to end a pause of writes.
+    const recording = recordLegacyMachine(member, { config, ...ports });
+    if (member.writePause === undefined) await recording;
+
     const { dashboard, access } = clients;
     const pages = { ...v2, ops: opsFor(config.compat), release: options.version, dashboard, access };
     peers.showPages(createPeerPages(config, pages));

@@ -154,8 +154,11 @@ export class Autopilot implements Service {
     if (this.#survey !== survey || lifetime.isOver || membership.member(memberId) === undefined) return pausesMs.idle;
     const health = this.#healthOf(survey);
     this.#lastHealth = health;
-    // Take no action during a leadership transfer that an operator or a shutdown has started.
-    const action = isCurrent && this.#member.raftStatus().transferee === 0n ? decide(health) : undefined;
+
+    // Take no action during a leadership transfer that an operator or a shutdown has started. During a pause of writes, a voter that
+    // seems dead may only be waiting for the operator's decision.
+    const mayAct = isCurrent && this.#member.raftStatus().transferee === 0n && this.#member.writePause === undefined;
+    const action = mayAct ? decide(health) : undefined;
     if (action === undefined) return isIdle(health) ? pausesMs.idle : pausesMs.active;
     assert(this.#pause === undefined, "no other round is scheduled during an action");
     const { type, reason } = action;

@@ -327,8 +327,9 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
     assert(decided.decision === "keepData", "only a decision ends a quarantine");
     const { disk } = this.#ports;
-    if (decided.fence === undefined) await this.#identity.overrule(decided);
-    else await overruleFence({ disk, memberDir: memberPaths(this.#options).member }, decided.fence);
+    const { fence, witnessId } = decided;
+    if (fence === undefined) await this.#identity.overrule(decided);
+    else await overruleFence({ disk, memberDir: memberPaths(this.#options).member }, { witnessId, fence });
     await endQuarantine(disk, dataDir);
   }
 

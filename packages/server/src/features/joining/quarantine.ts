@@ -20,6 +20,8 @@ export interface Quarantine extends Omit<WaitingReport, "command"> {
   readonly rivalId?: string | undefined;
   /** The witness's fence that caused the quarantine, if there is one. `--keep-data` overrules that fence and no other. */
   readonly fence?: string | undefined;
+  /** The hexadecimal ID of the witness that has that fence. */
+  readonly witnessId?: string | undefined;
   readonly decision?: (typeof decisions)[number] | undefined;
 }
 
@@ -54,7 +56,7 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
   const text = await readTextFile(disk, pathOf(dataDir));
   if (text === undefined) return undefined;
 
-  const { code, reason, loses, mayKeepData, rivalId, fence } = fieldsOf(text);
+  const { code, reason, loses, mayKeepData, rivalId, fence, witnessId } = fieldsOf(text);
   return {
     code: typeof code === "string" ? code : "unknown",
     reason: typeof reason === "string" ? reason : `${pathOf(dataDir)} is malformed`,
@@ -62,6 +64,7 @@ export async function readQuarantine(disk: Disk, dataDir: string): Promise<Quara
     mayKeepData: mayKeepData === true,
     rivalId: typeof rivalId === "string" ? rivalId : undefined,
     fence: typeof fence === "string" ? fence : undefined,
+    witnessId: typeof witnessId === "string" ? witnessId : undefined,
     decision: await readDecision(disk, dataDir),
   };
 }

@@ -10,7 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { FenceOwner, OldWitness, PendingClaim } from "../../state/membership/index.ts";
-import { beginTakeover, nonceLimit, readVoidFences } from "../witness/index.ts";
+import { fenceText, nonceLimit, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -58,7 +58,6 @@ interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "m
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, disk, log, random } = ports;
   const { survivor, request, hasMoved } = recovery;
-  const memberDir = memberPaths(survivor).member;
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
@@ -81,7 +80,7 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   log.warn("planned a quorum recovery", { plan: plan.lines.join(" ") });
   if (plan.refusal !== undefined) return { refusal: plan.refusal };
   if (isDrill) {
-    await detachFromWitness(disk, memberDir);
+    await detachFromWitness(disk, memberPaths(survivor).member);
     return { loss: "unknown", oldWitness: { type: "clear" } };
   }
 
@@ -89,18 +88,16 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (worsening !== undefined)
     return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
-  if (superseded.length > 0) await beginTakeover({ disk, memberDir });
-
   const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
   const old = target && witness && (await fence(ports, { target, witness, owner, request, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;
 
   // Take the witnesses that show another history with a new owner, so that the members which are removed now do not regain their claim.
   const pending = { mayBeDrill: false, acceptsLoss, voidFences: [] };
-  const witnesses = [
-    ...superseded.map((one) => ({ ...one.witness, owner, pending, retirement: undefined })),
-    ...(old ? [old] : []),
-  ];
+  const taken = superseded.map(({ witness: { id, url }, stop }) => {
+    return { id, url, owner, pending, takeover: { fence: stop.fence, isDone: false } };
+  });
+  const witnesses = [...taken, ...(old ? [old] : [])];
   const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
 
   if (acceptsLoss) return { loss: "accepted", oldWitness };
@@ -155,8 +152,7 @@ async function fence(
     const isNeededNow = request?.loss === "none" || witness.mayBeServing;
     if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
 
-    if (mustWait) await beginTakeover({ disk, memberDir });
-    return { ...old, pending };
+    return { ...old, pending, takeover: mustWait ? { fence: fenceText(witness.payload), isDone: false } : undefined };
   }
 
   // Wait until the running members have found the fence.

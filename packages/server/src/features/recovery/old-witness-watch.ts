@@ -9,7 +9,15 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness, OldWitnessChange } from "../../state/membership/index.ts";
-import { type Claim, checkClaim, folderOf, showSignOfLife, type WitnessPlace, writeClaim } from "../witness/index.ts";
+import {
+  type Claim,
+  checkClaim,
+  folderOf,
+  isMajorityConnected,
+  showSignOfLife,
+  type WitnessPlace,
+  writeClaim,
+} from "../witness/index.ts";
 import { type WitnessPorts, withPlace } from "./consult-witness.ts";
 import { OriginalWatch } from "./drill.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
@@ -66,10 +74,9 @@ export class OldWitnessWatch {
 
   /**
    * Whether another cluster would find out in this witness that it was given up. `confirmed`: the last check has found this cluster's
-   * claim, or no other cluster is suspected. `reading`: the next check is in progress.
+   * claim. `reading`: the next check is in progress.
    */
   get claimState(): "confirmed" | "reading" | "unconfirmed" {
-    if (this.#hasClaim && !this.#mayBeFenced) return "confirmed";
     if (!this.#hasClaim || !this.#hasChecked || this.#error !== "") return "unconfirmed";
     return this.#readingSinceMs === undefined ? "confirmed" : "reading";
   }
@@ -98,14 +105,14 @@ export class OldWitnessWatch {
   }
 
   /**
-   * Whether the witness is known to have a fence, or a voter that may have missed its change is still away. Otherwise it was changed in
+   * Whether the witness may be the cause of a pause or is known to have a fence, or a voter that may have missed its change is still away. Otherwise it was changed in
    * an orderly way, and the operator may well have deleted it.
    */
   get #mayBeFenced(): boolean {
-    const { memberId, membership, cluster } = this.#member;
+    const { memberId, membership, cluster, writePause } = this.#member;
     const isBack = (id: bigint) =>
       id === memberId || (membership.member(id) !== undefined && cluster.connectionOf(id).isConnected);
-    return this.#witness.retirement?.absentIds.every(isBack) !== true;
+    return writePause !== undefined || this.#witness.retirement?.absentIds.every(isBack) !== true;
   }
 
   /** The consequence of a failed check, for the operator. */
@@ -226,11 +233,12 @@ export class OldWitnessWatch {
 }
 
 /** Proposes a change of the old witnesses, unless the cluster depends on its current witness. Resolves with whether it was applied. */
-export async function changeUnlessDegraded({ cluster }: Member, change: OldWitnessChange): Promise<boolean> {
-  const link = cluster.witness;
+export async function changeUnlessDegraded(member: Member, change: OldWitnessChange): Promise<boolean> {
+  const link = member.cluster.witness;
   assert(link !== undefined, "only a cluster with Raft has old witnesses");
 
   // The entry needs a majority, so it would block every write of such a cluster.
-  const hasMajority = link.epoch === 0 || link.role === "released";
+  const seesMajority = member.isLeader ? link.role === "released" : !member.isLearner && isMajorityConnected(member);
+  const hasMajority = link.epoch === 0 || seesMajority;
   return hasMajority && (await link.changeOld(change)) === undefined;
 }

@@ -26,9 +26,10 @@ export class OldWitnesses implements Service {
     for (const watch of this.#currentWatches()) watch.tick();
   }
 
-  /** The state of the cluster's claim to each old witness. */
-  get claimStates(): OldWitnessWatch["claimState"][] {
-    return this.#currentWatches().map(({ claimState }) => claimState);
+  /** Returns the state of the cluster's claim to a witness. It is `unconfirmed` unless that witness is being watched. */
+  claimStateOf(id: bigint): OldWitnessWatch["claimState"] {
+    const witness = this.#member.membership.oldWitnesses.find((one) => one.id === id);
+    return (witness && this.#watches.get(witness)?.claimState) ?? "unconfirmed";
   }
 
   /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */

@@ -72,7 +72,8 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
       ? `the cluster of a quorum recovery on member ${formatId(decodeRecord(payload).writer)} has fenced the old witness, and may be serving`
       : "an operator has abandoned this cluster's quorum recovery with etcdutl rejoin --keep-data, and the old cluster may be serving";
   const code = kind === "fenced" ? "fenced" : "abandoned";
-  const stop = { code, reason: `${cause}; ${choice}`, loses, mayKeepData: true, fence: fenceText(payload) };
+  const evidence = { fence: fenceText(payload), witnessId: formatId(witness.id) };
+  const stop = { code, reason: `${cause}; ${choice}`, loses, mayKeepData: true, ...evidence };
   return [{ witness, cause, stop }];
 }
 

@@ -4,12 +4,12 @@
  *   member/witness-fence              the last one that it has tried to write, and its own one that this was to replace
  *   member/witness-fence-seen         the ID of a witness, and the last fence that the member has read there
  *   member/witness-fence-overruled    the last ones that an operator has overruled on it, oldest first
- *   member/witness-takeover           empty; exists while a cluster that an operator has given up may not have noticed that
+ *   member/witness-takeover           the ID of a witness and an overruled fence, until the cluster has recorded that decision
  */
 import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { formatId, parseId } from "../../state/membership/index.ts";
 
 /** Maximum number of overruled fences that are remembered. A member can be stopped by one fence for each of its old witnesses. */
 const overruledMax = 16;
@@ -18,6 +18,14 @@ const overruledMax = 16;
 export interface MemberFolder {
   readonly disk: Disk;
   readonly memberDir: string;
+}
+
+/** A fence of one witness. */
+export interface FenceAddress {
+  /** The ID of the witness. */
+  readonly id: bigint;
+  /** The fence as `fenceText` returns it. */
+  readonly fence: string;
 }
 
 /** Returns the text that identifies a fence, given the payload of the witness record. */
@@ -35,29 +43,26 @@ export function writeOwnFences({ disk, memberDir }: MemberFolder, texts: readonl
   return replaceTextFile(disk, { path: `${memberDir}/witness-fence`, text: `${texts.join("\n")}\n` });
 }
 
-/** Records durably that an operator has chosen this member's history in spite of the fence `text`. */
-export async function overruleFence(folder: MemberFolder, text: string): Promise<void> {
-  await beginTakeover(folder);
+/** Records durably that an operator has chosen this member's history in spite of a fence. */
+export async function overruleFence(
+  folder: MemberFolder,
+  { witnessId, fence }: { readonly witnessId: string | undefined; readonly fence: string },
+): Promise<void> {
+  if (witnessId !== undefined) await appendLine(folder.disk, takeoverPath(folder), `${witnessId} ${fence}`);
+  await appendLine(folder.disk, `${folder.memberDir}/witness-fence-overruled`, fence);
+}
 
-  const texts = [...(await readOverruledFences(folder)), text].slice(-overruledMax);
-  await replaceTextFile(folder.disk, {
-    path: `${folder.memberDir}/witness-fence-overruled`,
-    text: `${texts.join("\n")}\n`,
+/** Returns the overruled fences whose takeover the cluster may not have recorded yet. */
+export async function readTakeovers(folder: MemberFolder): Promise<FenceAddress[]> {
+  return (await readLines(folder.disk, takeoverPath(folder))).flatMap((line) => {
+    const [idText = "", ...numbers] = line.split(" ");
+    const id = parseId(idText);
+    return id === undefined ? [] : { id, fence: numbers.join(" ") };
   });
 }
 
-/** Records durably that the member's cluster is about to take an old witness from another cluster. */
-export function beginTakeover(folder: MemberFolder): Promise<void> {
-  return replaceTextFile(folder.disk, { path: takeoverPath(folder), text: "" });
-}
-
-/** Returns whether a takeover has begun on this data directory, and has not ended. */
-export async function isTakingOver(folder: MemberFolder): Promise<boolean> {
-  return (await folder.disk.stat(takeoverPath(folder))) !== undefined;
-}
-
-/** Records the end of the takeover. A power cut may undo that. */
-export function endTakeover(folder: MemberFolder): Promise<void> {
+/** Forgets the takeovers of `readTakeovers`. A power cut may undo that. */
+export function removeTakeovers(folder: MemberFolder): Promise<void> {
   return folder.disk.remove(takeoverPath(folder));
 }
 
@@ -132,6 +137,12 @@ function isFence(payload: Uint8Array): boolean {
 
 function payloadOf(text: string): Uint8Array {
   return Uint8Array.from(text.split(" "), Number);
+}
+
+/** Durably adds a line to a file, and keeps the last `overruledMax`. */
+async function appendLine(disk: Disk, path: string, line: string): Promise<void> {
+  const lines = [...(await readLines(disk, path)), line].slice(-overruledMax);
+  await replaceTextFile(disk, { path, text: `${lines.join("\n")}\n` });
 }
 
 async function readLines(disk: Disk, path: string): Promise<string[]> {

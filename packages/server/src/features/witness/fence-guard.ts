@@ -7,6 +7,7 @@
  */
 import { decodeWitnessRecord, type Message } from "@etcd-ts/raft";
 import { catchUp, type Member } from "../../member/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
@@ -86,6 +87,7 @@ export class FenceGuard {
       loses: "the writes that the recovered member lacks, which are set aside in this data directory",
       mayKeepData: true,
       fence: fenceText(fence),
+      witnessId: formatId(this.#monitor()!.setting.id),
     });
   }
 

@@ -118,11 +118,15 @@ export class WitnessRetirement {
     if (behind !== undefined) throw behind;
     if (isSettled()) return;
 
-    const voidFences = fence?.isVoid === true ? [fenceText(fence.payload)] : undefined;
-    const pending = voidFences && { mayBeDrill: false, acceptsLoss: false, voidFences };
+    const overruled = fence?.isVoid === true ? fenceText(fence.payload) : undefined;
+    const claim = overruled !== undefined && {
+      pending: { mayBeDrill: false, acceptsLoss: false, voidFences: [overruled] },
+      takeover: { fence: overruled, isDone: false },
+    };
+
     const failure = await cluster.witness?.changeOld({
       type: "add",
-      witnesses: [{ id, url, owner: undefined, pending, retirement }],
+      witnesses: [{ id, url, owner: undefined, pending: undefined, retirement, ...claim }],
     });
     if (failure !== undefined) throw failure;
   }

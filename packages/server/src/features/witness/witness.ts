@@ -117,14 +117,6 @@ export class Witness implements Service {
     return this.#member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
   }
 
-  /** Whether this member has read a fence in the current witness, and the cluster has yet to record that witness as an old one. */
-  get hasUnrecordedFence(): boolean {
-    const monitor = this.#monitor;
-    return (
-      monitor?.fence !== undefined && !this.#member.membership.oldWitnesses.some(({ id }) => id === monitor.setting.id)
-    );
-  }
-
   /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
   async whyNotReady(): Promise<string | undefined> {
     return this.isInUse ? await this.#readiness.whyNotReady(this.#follow()) : undefined;

@@ -36,7 +36,7 @@ export class LeaderTasks {
     });
 
     local.events.leaderChanged.subscribe(() => (leader.isSelf ? this.#lead() : this.#follow()));
-    for (const event of [local.events.readOnlyChanged, local.events.writesResumed])
+    for (const event of [local.events.readOnlyChanged, local.events.writePauseChanged])
       event.subscribe(() => {
         if (leader.isSelf) this.#lead();
       });

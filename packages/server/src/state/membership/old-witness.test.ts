@@ -16,6 +16,7 @@ const witness: OldWitness = {
   owner: { survivorId: 2n ** 63n, nonce: 7 },
   pending,
   retirement: undefined,
+  takeover: { fence: "1 0 2", isDone: true },
 };
 const { id } = witness;
 
@@ -33,6 +34,7 @@ test("each change survives its log entry, in which release 1.1 sees only an upda
   const changes: OldWitnessChange[] = [
     { type: "add", witnesses: [witness, retired(5, [2n ** 63n, 1n])] },
     { type: "claimed", id },
+    { type: "takeover", id, takeover: { fence: "1 0 3", isDone: false } },
     { type: "forget", id },
     { type: "clear" },
   ];
@@ -100,4 +102,19 @@ test("of the witnesses that were changed with all voters present, only the last 
   for (const one of later) open().applyOldWitness({ type: "add", witnesses: [one] });
 
   assert.deepEqual(new Set(open().oldWitnesses.map((one) => one.id)), new Set([1n, 2n, 4n, 5n, 6n, 7n]));
+});
+
+test("a takeover that has ended does not begin again, and the end of an earlier one does not end it", () => {
+  const { open, membership } = start();
+  const after = (fence: string, isDone: boolean) => {
+    membership.applyOldWitness({ type: "takeover", id, takeover: { fence, isDone } });
+    return open().oldWitnesses[0]!.takeover;
+  };
+  membership.applyOldWitness({ type: "add", witnesses: [witness] });
+
+  assert.deepEqual(after("first", false), { fence: "first", isDone: false });
+  assert.deepEqual(after("first", true), { fence: "first", isDone: true });
+  assert.deepEqual(after("first", false), { fence: "first", isDone: true });
+  after("second", false);
+  assert.deepEqual(after("first", true), { fence: "second", isDone: false });
 });

@@ -38,6 +38,14 @@ export interface Retirement {
   readonly absentIds: readonly bigint[];
 }
 
+/** An operator's decision to take a witness from a cluster that may still run. */
+export interface Takeover {
+  /** Identifies the decision by the record that it overrules. */
+  readonly fence: string;
+  /** Whether the other cluster has had the time to stop. Until then, this one pauses its writes. */
+  readonly isDone: boolean;
+}
+
 /** A witness that a quorum recovery has fenced, or may have. A cluster claims it with its own fence, or by overruling the one that it has. */
 export interface OldWitness extends WitnessSetting {
   /** The owner of this cluster's fences. Undefined in the cluster of the old members, which overrules fences instead. */
@@ -46,15 +54,18 @@ export interface OldWitness extends WitnessSetting {
   readonly pending: PendingClaim | undefined;
   /** Set only until the witness is known to have a fence. */
   readonly retirement?: Retirement | undefined;
+  /** The last takeover by this cluster, if any. */
+  readonly takeover?: Takeover | undefined;
 }
 
 /**
- * A change of the old witnesses. `add` also replaces, `claimed` records that the cluster has the claim to a fenced witness, and `clear`
- * forgets all of them in a drill.
+ * A change of the old witnesses. `add` also replaces, `claimed` records that the cluster has the claim to a fenced witness,
+ * `takeover` begins or ends one, and `clear` forgets all of them in a drill.
  */
 export type OldWitnessChange =
   | { readonly type: "add"; readonly witnesses: readonly OldWitness[] }
   | { readonly type: "claimed" | "forget"; readonly id: bigint }
+  | { readonly type: "takeover"; readonly id: bigint; readonly takeover: Takeover }
   | { readonly type: "clear" };
 
 /** Returns the ID under which an old witness is stored. It is the complement of the witness ID, which has the mark of its removal. */
@@ -71,6 +82,8 @@ export function changeOldWitnesses(witnesses: readonly OldWitness[], change: Old
       return witnesses.map((one) =>
         one.id === change.id ? { ...one, pending: undefined, retirement: undefined } : one,
       );
+    case "takeover":
+      return witnesses.map((one) => (one.id === change.id ? withTakeover(one, change.takeover) : one));
     case "forget":
       return witnesses.filter(({ id }) => id !== change.id);
     case "clear":
@@ -78,6 +91,13 @@ export function changeOldWitnesses(witnesses: readonly OldWitness[], change: Old
     default:
       return change satisfies never;
   }
+}
+
+/** Begins a takeover unless it has begun before, or ends it if it is the current one. Several members may propose either. */
+function withTakeover(witness: OldWitness, takeover: Takeover): OldWitness {
+  const isCurrent = witness.takeover?.fence === takeover.fence;
+  const hasEffect = takeover.isDone ? isCurrent && !witness.takeover.isDone : !isCurrent;
+  return hasEffect ? { ...witness, takeover, retirement: undefined } : witness;
 }
 
 /** Drops the earliest witnesses that were changed with all voters present, beyond `orderlyMax`. */
@@ -104,7 +124,7 @@ export function decodeOldWitness(value: Uint8Array): OldWitness | undefined {
 export function oldWitnessContext(change: OldWitnessChange): object {
   const { type } = change;
   if (type === "add") return { oldWitness: { type, witnesses: change.witnesses.map(witnessFields) } };
-  return { oldWitness: type === "clear" ? { type } : { type, id: formatId(change.id) } };
+  return { oldWitness: type === "clear" ? { type } : { ...change, id: formatId(change.id) } };
 }
 
 /** Returns the ConfChange that proposes a change, without its request ID. */
@@ -115,16 +135,18 @@ export function oldWitnessConfChange(change: OldWitnessChange): Omit<ConfChange,
 /** Decodes the context of an update of member 0. Returns undefined if it holds no change of the old witnesses. */
 export function decodeOldWitnessChange(context: Uint8Array): OldWitnessChange | undefined {
   const fields = fieldsOf(decodeJson(context)["oldWitness"]);
-  const { type, witnesses } = fields;
+  const { type, witnesses, takeover } = fields;
   if (type === "clear") return { type };
   if (type === "add" && Array.isArray(witnesses))
     return { type, witnesses: witnesses.flatMap((one) => witnessOf(fieldsOf(one)) ?? []) };
 
   const id = parseId(String(fields["id"]));
-  return (type === "claimed" || type === "forget") && id !== undefined ? { type, id } : undefined;
+  if (id === undefined) return undefined;
+  if (type === "takeover") return { type, id, takeover: takeoverOf(fieldsOf(takeover)) };
+  return type === "claimed" || type === "forget" ? { type, id } : undefined;
 }
 
-function witnessFields({ id, url, owner, pending, retirement }: OldWitness): object {
+function witnessFields({ id, url, owner, pending, retirement, takeover }: OldWitness): object {
   return {
     id: formatId(id),
     url,
@@ -132,11 +154,12 @@ function witnessFields({ id, url, owner, pending, retirement }: OldWitness): obj
     nonce: owner?.nonce,
     pending,
     retirement: retirement && { index: retirement.index, absent: retirement.absentIds.map(formatId) },
+    takeover,
   };
 }
 
 function witnessOf(fields: Record<string, unknown>): OldWitness | undefined {
-  const { survivor, nonce, pending, retirement } = fields;
+  const { survivor, nonce, pending, retirement, takeover } = fields;
   const setting = settingOf(fields);
   if (setting === undefined) return undefined;
 
@@ -146,7 +169,12 @@ function witnessOf(fields: Record<string, unknown>): OldWitness | undefined {
     owner: survivorId === undefined ? undefined : { survivorId, nonce: Number(nonce) },
     pending: pending === undefined ? undefined : pendingOf(fieldsOf(pending)),
     retirement: retirement === undefined ? undefined : retirementOf(fieldsOf(retirement)),
+    takeover: takeover === undefined ? undefined : takeoverOf(fieldsOf(takeover)),
   };
+}
+
+function takeoverOf({ fence, isDone }: Record<string, unknown>): Takeover {
+  return { fence: String(fence), isDone: isDone === true };
 }
 
 function retirementOf({ index, absent }: Record<string, unknown>): Retirement {
