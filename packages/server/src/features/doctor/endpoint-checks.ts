@@ -13,7 +13,13 @@ export function findSplit(results: readonly EndpointResult[]): Fault | undefined
   const evidence = differentClusters(results) ?? copiedMember(members) ?? differentLeaders(members);
   if (evidence === undefined) return undefined;
 
-  const endpoints = results.filter(({ error }) => error === undefined).map(({ endpoint }) => endpoint);
+  // The operator's endpoints may all be on one side.
+  const working = results.filter(({ error }) => error === undefined);
+  const others = members
+    .filter(({ id, report }) => report.leaderId === id && !working.some(({ memberId }) => memberId === id))
+    .flatMap(({ clientUrls }) => clientUrls.slice(0, 1));
+  const endpoints = [...new Set([...working.map(({ endpoint }) => endpoint), ...others])];
+
   const snapshots = endpoints.map(
     (endpoint, at): Step => ({
       action: { kind: "saveSnapshot", file: `endpoint-${at + 1}.db` },
@@ -72,7 +78,8 @@ function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, v
   return failure && view.commits ? `does not commit writes (${failure})` : undefined;
 }
 
-function addressOf(url: string): string {
+/** Returns the host and port of an endpoint or a client URL. */
+export function addressOf(url: string): string {
   return url.replace(/^\w+:\/\//, "").replace(/\/$/, "");
 }
 

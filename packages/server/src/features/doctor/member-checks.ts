@@ -4,6 +4,7 @@ import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { availabilityOf, isCut, troubleOf } from "./availability.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
+import { addressOf } from "./endpoint-checks.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
 
 type Member = doctorpb.ExaminedMember;
@@ -14,7 +15,14 @@ const warning = { check: "members", severity: "warning" } as const;
 export function* checkVoters(view: ClusterView): Iterable<Fault> {
   const { voters, hasLeader, hasQuorum, usesJournal } = availabilityOf(view);
 
-  for (const voter of voters.filter(({ waiting }) => waiting === undefined)) {
+  // Behind a partition, only its endpoint shows that a member waits.
+  const waitingAt = view.results
+    .filter(({ waiting }) => waiting !== undefined)
+    .map(({ endpoint }) => addressOf(endpoint));
+  const isWaiting = ({ waiting, clientUrls }: Member) =>
+    waiting !== undefined || clientUrls.some((url) => waitingAt.includes(addressOf(url)));
+
+  for (const voter of voters.filter((one) => !isWaiting(one))) {
     const trouble = troubleOf(voter, view.members);
     const name = nameOf(voter);
 
