@@ -62,7 +62,7 @@ async function upgradePair(stage: Stage): Promise<void> {
   await expectWitnessReady(first);
 }
 
-/** Moves the witness while the old release leads, and checks that both members watch the former one after the upgrade. */
+/** Moves the witness through each release in a mixed cluster, and checks that both members watch the former ones after the upgrade. */
 export function checkWitnessMove(release: Release, { dir }: Resources): Promise<string> {
   const url = `file://${dir}`;
 
@@ -76,14 +76,12 @@ export function checkWitnessMove(release: Release, { dir }: Resources): Promise<
       await loseLeader(stage, first, "SIGTERM");
       await supervisor.start(first, upgraded);
       await expectWitnessReady(first);
-      await runWitnessCommand(first, "set", url);
+      for (const member of [first, second]) await runWitnessCommand(member, "set", url);
+      await expectOldWitnesses(first, 2);
 
       await loseLeader(stage, second, "SIGTERM");
       await supervisor.start(second, upgraded);
-      for (const member of cluster.members) {
-        const check = async () => /^old witness: /m.test(await runWitnessCommand(member, "status")) || undefined;
-        await eventually(`${member.name} watches the old witness`, check, repairMsMax);
-      }
+      for (const member of cluster.members) await expectOldWitnesses(member, 2);
     },
   });
 }
@@ -99,6 +97,15 @@ async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM"
 
 async function expectWitnessReady(member: ClusterMember): Promise<void> {
   await eventually("the witness is ready", () => runWitnessCommand(member, "status"));
+}
+
+async function expectOldWitnesses(member: ClusterMember, count: number): Promise<void> {
+  const check = async () => {
+    const status = await runWitnessCommand(member, "status");
+    assert.equal(status.match(/^old witness: /gm)?.length, count, status);
+    return true;
+  };
+  await eventually(`${member.name} watches the old witnesses`, check, repairMsMax);
 }
 
 /** Runs a subcommand of `etcdctl witness`, and returns its output. Rejects unless it exits with 0. */

@@ -219,3 +219,86 @@ test("writes stay paused while a witness that was replaced in good order, and th
   site.world.storage.heal();
   await assertTakesOver(site, leader, [copy]);
 });
+
+test("a recovery is canceled if the witness is full, or with an accepted loss commits only when the others have stopped", async (t) => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  await site.recover(survivor);
+  survivor.start();
+  await site.logged(/canceled the quorum recovery.*cannot show whether other members are running.*ENOSPC/);
+
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await site.pass(30_000);
+  await site.put(leader, "new");
+  assert.match((await site.tryPut(survivor, "early"))!.message, /writes are paused/);
+
+  t.mock.restoreAll();
+  await assertTakesOver(site, survivor, majority);
+});
+
+test("a recovery commits only when the running members have stopped, even if the store fails right after its fence", async (t) => {
+  const { site, survivor, majority } = await partitionedSites();
+  const { storage, machines } = site.world;
+  await site.recover(survivor, { acceptsLoss: true });
+
+  const { swap } = MemoryWitnessStore.prototype;
+  t.mock.method(
+    MemoryWitnessStore.prototype,
+    "swap",
+    async function (this: MemoryWitnessStore, ...args: Parameters<typeof swap>) {
+      const isStored = await swap.apply(this, args);
+      if (args[0].endsWith("/record")) for (const { host } of machines) storage.cutOff.add(host);
+      return isStored;
+    },
+  );
+  await site.startAlone(survivor);
+  await site.pass(30_000);
+  assert.match((await site.tryPut(survivor, "early"))!.message, /writes are paused/);
+
+  t.mock.restoreAll();
+  storage.heal();
+  await assertTakesOver(site, survivor, majority);
+});
+
+test("a member that was down follows the kept members although they cannot replace the fenced witness yet", async (t) => {
+  const { site, survivor, majority } = await partitionedSites({ size: 5 });
+  const [late, ...early] = majority as [Machine, ...Machine[]];
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  for (const machine of early) machine.start();
+  await allWait(site, early);
+
+  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  await keepData(early);
+  await site.logged(/automatic action failed .*replace-witness/);
+  late.start();
+  await site.pass(30_000);
+  assert.equal(late.member?.serving, true);
+});
+
+test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (t) => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  await keepData(majority);
+  await site.pass(15_000);
+
+  const { output } = await new Terminal(site.world).etcdctlAt([leader], ["doctor"]);
+  assert.match(output, /The cluster is split.*cannot overrule the fence.*ENOSPC/s);
+  assert.match(output, new RegExp(`${survivor.clientUrl} snapshot save`));
+});
+
+test("doctor does not advise to remove a member whose endpoint says that it waits behind a partition", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await keepData(majority);
+  await site.put(leader, "kept");
+
+  const { output } = await new Terminal(site.world).etcdctlAt(site.world.machines, ["doctor"]);
+  assert.match(output, /waits for an operator/);
+  assert.doesNotMatch(output, /Start or reconnect it/);
+});

@@ -10,7 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import type { FenceOwner, OldWitness, PendingClaim } from "../../state/membership/index.ts";
-import { fenceText, nonceLimit, readVoidFences } from "../witness/index.ts";
+import { fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -20,6 +20,7 @@ import {
   UnfinishedWatchError,
   type WitnessFinding,
   type WitnessTarget,
+  withPlace,
   withWitness,
 } from "./consult-witness.ts";
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
@@ -27,6 +28,8 @@ import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts"
 import type { RecoveryRequest } from "./recovery-files.ts";
 import { findSupersessions } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
+
+const pollMs = 1_000;
 
 /** The I/O interfaces of a starting member that a recovery uses. */
 export interface ForcedStartPorts extends RecoveryPorts {
@@ -124,13 +127,14 @@ function worseningOf(
 
 /**
  * Fences the record that was consulted, and returns the old witness for the new generation. Its fence is pending if the store has
- * failed. Refuses the recovery if the record has changed, or if the fence cannot wait.
+ * failed, and it has a takeover if other members may be running without having found the fence. Refuses the recovery if the record has
+ * changed, or if the fence cannot wait.
  */
 async function fence(
   ports: RecoveryPorts,
   { target, witness, owner, request, mayBeDrill }: Fencing,
 ): Promise<OldWitness | { readonly refusal: string }> {
-  const { clock, disk } = ports;
+  const { disk } = ports;
   const { witnessId: id, url, memberDir } = target;
   const old = { id, url, owner, pending: undefined };
 
@@ -148,14 +152,31 @@ async function fence(
   // tokens there, so assume that it is running.
   const mustWait = witness.running.length > 0 || witness.rivalId !== undefined;
 
+  const paused = { ...old, takeover: { fence: fenceText(witness.payload), isDone: false } };
+
   if (fenced instanceof Error) {
+    // In a store that accepts no writes, a running member cannot renew its token, and looks stopped.
+    const isInDoubt = mustWait || witness.stoppedTokens !== undefined;
     const isNeededNow = request?.loss === "none" || witness.mayBeServing;
     if (isNeededNow) return { refusal: `cannot fence the witness: ${fenced.message}` };
+    if (isInDoubt && request !== undefined && !acceptsLoss)
+      return {
+        refusal: `cannot fence the witness, so it cannot show whether other members are running: ${fenced.message}`,
+      };
 
-    return { ...old, pending, takeover: mustWait ? { fence: fenceText(witness.payload), isDone: false } : undefined };
+    return { ...(isInDoubt ? paused : old), pending };
   }
 
-  // Wait until the running members have found the fence.
-  if (mustWait) await waitMs(clock, signOfLifeMs);
-  return old;
+  return !mustWait || (await staysReadable(ports, target)) ? old : paused;
+}
+
+/** Waits until running members have found the fence. Resolves with false if the store fails meanwhile, since they may have missed it. */
+async function staysReadable(ports: RecoveryPorts, target: WitnessTarget): Promise<boolean> {
+  const { clock } = ports;
+
+  for (const endMs = clock.nowMs() + signOfLifeMs; clock.nowMs() < endMs; ) {
+    await waitMs(clock, Math.min(pollMs, endMs - clock.nowMs()));
+    if ((await withPlace(ports, target, readToken)) instanceof Error) return false;
+  }
+  return true;
 }

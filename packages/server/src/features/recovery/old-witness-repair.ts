@@ -6,7 +6,7 @@
  */
 import { catchUp, type Member, type ReportSection, recordAction, type Service } from "../../member/index.ts";
 import { decodeOldWitnessChange, type OldWitness, oldWitnessConfChange } from "../../state/membership/index.ts";
-import { changeUnlessDegraded } from "./old-witness-watch.ts";
+import { changeUnlessDegraded } from "../witness/index.ts";
 
 const intervalMs = 30_000;
 

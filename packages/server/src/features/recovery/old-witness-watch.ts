@@ -8,12 +8,12 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
-import type { OldWitness, OldWitnessChange } from "../../state/membership/index.ts";
+import type { OldWitness } from "../../state/membership/index.ts";
 import {
   type Claim,
+  changeUnlessDegraded,
   checkClaim,
   folderOf,
-  isMajorityConnected,
   showSignOfLife,
   type WitnessPlace,
   writeClaim,
@@ -230,15 +230,4 @@ export class OldWitnessWatch {
     if (!member.isLeader || (await catchUp(member)) !== undefined || this.#isOver) return false;
     return await changeUnlessDegraded(member, { type, id: this.#witness.id });
   }
-}
-
-/** Proposes a change of the old witnesses, unless the cluster depends on its current witness. Resolves with whether it was applied. */
-export async function changeUnlessDegraded(member: Member, change: OldWitnessChange): Promise<boolean> {
-  const link = member.cluster.witness;
-  assert(link !== undefined, "only a cluster with Raft has old witnesses");
-
-  // The entry needs a majority, so it would block every write of such a cluster.
-  const seesMajority = member.isLeader ? link.role === "released" : !member.isLearner && isMajorityConnected(member);
-  const hasMajority = link.epoch === 0 || seesMajority;
-  return hasMajority && (await link.changeOld(change)) === undefined;
 }

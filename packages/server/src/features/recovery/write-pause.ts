@@ -8,9 +8,8 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { catchUp, type Member, memberPaths, type Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import { type FenceAddress, removeTakeovers } from "../witness/index.ts";
+import { changeUnlessDegraded, type FenceAddress, removeTakeovers } from "../witness/index.ts";
 import { signOfLifeMs } from "./consult-witness.ts";
-import { changeUnlessDegraded } from "./old-witness-watch.ts";
 import type { OldWitnesses } from "./old-witnesses.ts";
 
 const retryMs = 1_000;

@@ -94,8 +94,13 @@ export class FenceGuard {
   /** Returns the fence that applies to this member, if any. */
   #fence(): Uint8Array | undefined {
     const { membership, memberId } = this.#member;
-    const fence = this.#monitor()?.fence;
+    const monitor = this.#monitor();
+    const fence = monitor?.fence;
     if (fence === undefined || fence.isVoid) return undefined;
+
+    // The cluster may have overruled the fence, and not have replaced the witness yet.
+    const old = membership.oldWitnesses.find(({ id }) => id === monitor?.setting.id);
+    if (old?.owner === undefined && old?.takeover?.fence === fenceText(fence.payload)) return undefined;
 
     // A member that joins the recovered cluster could find the fence while it replays the old log, in which it is not a voter.
     return membership.voters.some(({ id }) => id === memberId) ? fence.payload : undefined;

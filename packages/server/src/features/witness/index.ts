@@ -9,11 +9,11 @@ export {
   readVoidFences,
   removeTakeovers,
 } from "./fence-files.ts";
+export { changeUnlessDegraded } from "./old-witness-change.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
 export { type Claim, checkClaim, showSignOfLife, writeClaim } from "./witness-claim.ts";
 export { witnessExtension } from "./witness-extension.ts";
 export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
-export { isMajorityConnected } from "./witness-peers.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";
