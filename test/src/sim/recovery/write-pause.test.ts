@@ -302,3 +302,19 @@ test("doctor does not advise to remove a member whose endpoint says that it wait
   assert.match(output, /waits for an operator/);
   assert.doesNotMatch(output, /Start or reconnect it/);
 });
+
+test("a recovery during a pause does not end it, although it cannot read the witness", async () => {
+  const { site, leader, majority, recovered } = await grownRecovery();
+  for (const { host } of majority) site.world.storage.cutOff.add(host);
+  await keepData(majority);
+  await site.pass(20_000);
+
+  for (const machine of majority) machine.stop();
+  await site.recover(leader, { acceptsLoss: true });
+  await site.startAlone(leader);
+  await site.pass(30_000);
+  assert.match((await site.tryPut(leader, "early"))!.message, /writes are paused/);
+
+  site.world.storage.heal();
+  await assertTakesOver(site, leader, recovered);
+});

@@ -116,11 +116,13 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   const { skipped = [], access = plainAccess } = options;
   const destination = destinationOf(view, access);
 
-  // For a split cluster, give no other command: it could remove or compact the side that the operator wants to keep.
+  // For a split cluster, give no other command to paste: it could remove or compact the side that the operator wants to keep.
   const split = findSplit(view.results);
   if (split !== undefined) {
     const summary = "The endpoints belong to different clusters, or to the sides of a split one.";
-    const problems = [...checkProblems(view)].map((fault) => ({ ...fault, steps: [] }));
+    const problems = [...checkProblems(view)]
+      .filter(({ check }) => !skipped.includes(check))
+      .map((fault) => ({ ...fault, steps: [] }));
     const findings = [split, ...problems].map((fault) => findingOf(fault, destination));
     return { ...bareDiagnosis("critical", summary), findings };
   }

@@ -88,6 +88,7 @@ export class FenceMemory {
   readonly #witnessId: string;
   #payload: Uint8Array | undefined;
   #voidTexts: readonly string[] = [];
+  #overruledTexts: readonly string[] = [];
 
   private constructor(folder: MemberFolder, witnessId: bigint) {
     this.#folder = folder;
@@ -99,6 +100,7 @@ export class FenceMemory {
   static async load(folder: MemberFolder, witnessId: bigint): Promise<FenceMemory> {
     const memory = new FenceMemory(folder, witnessId);
     memory.#voidTexts = await readVoidFences(folder);
+    memory.#overruledTexts = await readOverruledFences(folder);
 
     const [id, text = ""] = await readLines(folder.disk, memory.#path);
     if (id === memory.#witnessId && isFence(payloadOf(text))) memory.#payload = payloadOf(text);
@@ -109,9 +111,12 @@ export class FenceMemory {
    * The last fence that the member has read. It is void if an operator has overruled it, or if it is the member's own: the member has
    * then either dropped the witness, or canceled the recovery.
    */
-  get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean } | undefined {
+  get fence(): { readonly payload: Uint8Array; readonly isVoid: boolean; readonly isOverruled: boolean } | undefined {
     const payload = this.#payload;
-    return payload && { payload, isVoid: this.#voidTexts.includes(fenceText(payload)) };
+    if (payload === undefined) return undefined;
+
+    const text = fenceText(payload);
+    return { payload, isVoid: this.#voidTexts.includes(text), isOverruled: this.#overruledTexts.includes(text) };
   }
 
   /** Remembers the payload of the witness record if it is a fence. If the disk fails, it is remembered only until the next restart. */

@@ -68,6 +68,17 @@ export function connectedVoters({ membership, memberId, cluster }: Member): bigi
   return membership.voters.map(({ id }) => id).filter((id) => id !== memberId && cluster.connectionOf(id).isConnected);
 }
 
+/** Resolves with the IDs of the voters that do not respond in time. */
+export async function absentVoters(member: Member, timeoutMs: number): Promise<bigint[]> {
+  const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
+
+  const requests = others.map(async ({ id }) => {
+    const result = await within(member.ports.clock, timeoutMs, member.reportOf(id, witnessSections.last));
+    return result === undefined || result.state === "failed" ? [id] : [];
+  });
+  return (await Promise.all(requests)).flat();
+}
+
 /** Returns whether the member is a voter, and the number of voters is even. */
 export function isInHalf({ membership: { voters }, memberId }: Member): boolean {
   return voters.length % 2 === 0 && voters.some(({ id }) => id === memberId);

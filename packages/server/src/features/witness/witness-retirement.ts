@@ -5,14 +5,13 @@
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
 import { isFenced } from "@etcd-ts/raft";
-import { waitMs, within } from "../../lib/wait.ts";
+import { within } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { OldWitness, Retirement, WitnessSetting } from "../../state/membership/index.ts";
 import { fenceText } from "./fence-files.ts";
-import { changeUnlessDegraded } from "./old-witness-change.ts";
 import { decodeRecord } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
-import { witnessSections } from "./witness-peers.ts";
+import { absentVoters } from "./witness-peers.ts";
 import { WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
@@ -34,23 +33,16 @@ export class WitnessRetirement {
   #overrulesAtMs = Number.NEGATIVE_INFINITY;
   /** The ID of the witness that replaces the fenced one. Every attempt uses it, so failures leave at most one folder behind. */
   #nextId: bigint | undefined;
-  /** The witness at the last tick. */
-  #last: WitnessSetting | undefined;
 
   constructor(member: Member, parts: RetirementParts) {
     this.#member = member;
     this.#parts = parts;
   }
 
-  /** Starts to retire the witness if its fence is void and the member has a leader, or if release 1.1 has changed it. */
+  /** Starts to retire the witness if its fence is void, and the member has a leader. */
   tick(): void {
     const { leaderId, ports } = this.#member;
     const monitor = this.#parts.monitor();
-
-    const last = this.#last;
-    this.#last = monitor?.setting;
-    if (last !== undefined && last.id !== monitor?.setting.id && this.#hasOlderPeer()) void this.#recordLate(last);
-
     if (monitor?.fence?.isVoid !== true || leaderId === 0n) return;
 
     if (ports.clock.nowMs() >= this.#overrulesAtMs) void this.#overrule(monitor);
@@ -68,51 +60,11 @@ export class WitnessRetirement {
     const reading = monitor.inspect().then(({ payload }) => isFenced(decodeRecord(payload)));
     const [hasFence, absentIds] = await Promise.all([
       within(member.ports.clock, inquiryMsMax, reading).catch(() => undefined),
-      this.#absentVoters(),
+      absentVoters(member, inquiryMsMax),
     ]);
 
     const isKnownFenced = hasFence === true || monitor.fence !== undefined;
     await this.#recordAsOld(monitor, isKnownFenced ? undefined : { index: member.appliedIndex, absentIds });
-  }
-
-  /** Returns whether this member has joined, and a peer runs release 1.1, which changes the witness without recording the former one. */
-  #hasOlderPeer(): boolean {
-    const { membership, memberId, network } = this.#member;
-
-    // A member that joins replays changes of the distant past.
-    if (membership.member(memberId) === undefined) return false;
-
-    return membership.members.some(({ id }) => {
-      const release = network.releaseOf(id);
-      return release?.isOurs === true && release.acceptsForwards !== true;
-    });
-  }
-
-  /** Records a witness that has been changed as an old one, unless the cluster has it. Retries until that works or the member stops. */
-  async #recordLate({ id, url }: WitnessSetting): Promise<void> {
-    const member = this.#member;
-    const { membership, lifetime, ports, options } = member;
-    const isRecorded = () => membership.oldWitnesses.some((old) => old.id === id);
-
-    const retirement = { index: member.appliedIndex, absentIds: await this.#absentVoters() };
-    const witnesses = [{ id, url, owner: undefined, pending: undefined, retirement }];
-
-    for (; !lifetime.isOver && !isRecorded(); await waitMs(ports.clock, options.electionMs)) {
-      if ((await catchUp(member)) !== undefined || isRecorded()) continue;
-      if (await changeUnlessDegraded(member, { type: "add", witnesses })) return;
-    }
-  }
-
-  /** Resolves with the IDs of the voters that do not respond in time. */
-  async #absentVoters(): Promise<bigint[]> {
-    const member = this.#member;
-    const others = member.membership.voters.filter(({ id }) => id !== member.memberId);
-
-    const requests = others.map(async ({ id }) => {
-      const result = await within(member.ports.clock, inquiryMsMax, member.reportOf(id, witnessSections.last));
-      return result === undefined || result.state === "failed" ? [id] : [];
-    });
-    return (await Promise.all(requests)).flat();
   }
 
   /**
@@ -154,10 +106,11 @@ export class WitnessRetirement {
     if (behind !== undefined) throw behind;
     if (isSettled()) return;
 
-    const overruled = fence?.isVoid === true ? fenceText(fence.payload) : undefined;
-    const claim = overruled !== undefined && {
-      pending: { mayBeDrill: false, acceptsLoss: false, voidFences: [overruled] },
-      takeover: { fence: overruled, isDone: false },
+    // The fence of the member's own canceled recovery needs no takeover, because no cluster came of it.
+    const text = fence?.isVoid === true ? fenceText(fence.payload) : undefined;
+    const claim = text !== undefined && {
+      pending: { mayBeDrill: false, acceptsLoss: false, voidFences: [text] },
+      takeover: fence?.isOverruled === true ? { fence: text, isDone: false } : undefined,
     };
 
     const failure = await cluster.witness?.changeOld({

@@ -7,6 +7,7 @@ import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { FenceGuard } from "./fence-guard.ts";
 import { HolderGuard } from "./holder-guard.ts";
+import { LateRetirement } from "./late-retirement.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
 import { witnessExtension } from "./witness-extension.ts";
@@ -54,6 +55,7 @@ export class Witness implements Service {
   readonly #holderGuard: HolderGuard | undefined;
   readonly #fenceGuard: FenceGuard;
   readonly #retirement: WitnessRetirement;
+  readonly #lateRetirement: LateRetirement;
   /** Whether the member is forcing a new cluster, and may not have applied the removal of the old witness yet. */
   #isForcing: boolean;
   #isSetting = false;
@@ -63,6 +65,7 @@ export class Witness implements Service {
     this.#link = member.cluster.witness;
     this.#open = open;
     this.#isForcing = member.options.forceNewCluster === true;
+    this.#lateRetirement = new LateRetirement(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
@@ -96,6 +99,7 @@ export class Witness implements Service {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
     this.#retirement.tick();
+    this.#lateRetirement.tick();
     this.#fenceGuard.tick();
     this.#holderGuard?.tick();
     this.#handover.tick();

@@ -77,7 +77,7 @@ export function storageIdOf({ id }: OldWitness): bigint {
 export function changeOldWitnesses(witnesses: readonly OldWitness[], change: OldWitnessChange): readonly OldWitness[] {
   switch (change.type) {
     case "add":
-      return withinLimit([...new Map([...witnesses, ...change.witnesses].map((one) => [one.id, one])).values()]);
+      return withinLimit(change.witnesses.reduce(withWitness, witnesses));
     case "claimed":
       return witnesses.map((one) =>
         one.id === change.id ? { ...one, pending: undefined, retirement: undefined } : one,
@@ -91,6 +91,16 @@ export function changeOldWitnesses(witnesses: readonly OldWitness[], change: Old
     default:
       return change satisfies never;
   }
+}
+
+/** Adds or replaces a witness. A takeover that is not done carries over, because the other cluster may still run. */
+function withWitness(witnesses: readonly OldWitness[], added: OldWitness): readonly OldWitness[] {
+  const former = witnesses.find(({ id }) => id === added.id);
+  if (former === undefined) return [...witnesses, added];
+
+  const inherits = added.takeover === undefined && former.takeover?.isDone === false;
+  const next = inherits ? { ...added, takeover: former.takeover, retirement: undefined } : added;
+  return witnesses.map((one) => (one === former ? next : one));
 }
 
 /** Begins a takeover unless it has begun before, or ends it if it is the current one. Several members may propose either. */
