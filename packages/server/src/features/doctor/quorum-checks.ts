@@ -28,6 +28,10 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   } else if (hasLeader && view.results.some(({ examination }) => examination?.commit?.error.startsWith(pausedText))) {
     const message = "The cluster has a leader, but its writes are paused.";
     yield { ...critical, message, steps: [inspect("doctor")] };
+  } else if (hasLeader && isCutOffFromLeader(view)) {
+    const message =
+      "The members at these endpoints are cut off from a leader that others follow. Check their peer connections, and run doctor with the endpoints of the others too.";
+    yield { ...critical, message, steps: [inspect("doctor")] };
   } else if (hasLeader) {
     const message =
       "The cluster has a leader, but a write did not commit in time. Check the disks of the voters, and their connections to the leader.";
@@ -35,6 +39,12 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   } else {
     yield quorumLoss(view, access);
   }
+}
+
+/** Returns whether no member at the operator's endpoints has confirmed a leader. */
+function isCutOffFromLeader(view: ClusterView): boolean {
+  const given = reporting(view.members).filter((member) => givenEndpointOf(view, member) !== undefined);
+  return given.length > 0 && given.every(({ report }) => !report.isCurrent);
 }
 
 /** Finds a cluster that relies on its witness now, and a witness that would not help when it is needed. */

@@ -1,0 +1,39 @@
+/** Tests what `etcdctl doctor` prints on one side of a partition. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { MemoryWitnessStore } from "@etcd-ts/server/testing";
+import { Terminal } from "../operations/terminal.ts";
+import { RecoverySite } from "./recovery-site.ts";
+import { keepData, partitionedSites } from "./witness-site.ts";
+
+test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (t) => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
+  await keepData(majority);
+  await site.pass(15_000);
+
+  const { output } = await new Terminal(site.world).etcdctlAt([leader], ["doctor"]);
+  assert.match(output, /The cluster is split.*cannot overrule the fence.*ENOSPC/s);
+  assert.match(output, new RegExp(`${survivor.clientUrl} snapshot save`));
+});
+
+test("doctor does not advise to remove a member whose endpoint says that it waits behind a partition", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await keepData(majority);
+  await site.put(leader, "kept");
+
+  const { output } = await new Terminal(site.world).etcdctlAt(site.world.machines, ["doctor"]);
+  assert.match(output, /waits for an operator/);
+  assert.doesNotMatch(output, /Start or reconnect it/);
+});
+
+test("doctor says that a member is cut off from the leader, instead of blaming the disks", async () => {
+  const { site, follower } = await RecoverySite.start();
+  site.isolate(follower);
+  await site.pass(10_000);
+  assert.match((await new Terminal(site.world).etcdctlAt([follower], ["doctor"])).output, /cut off from a leader/);
+});
