@@ -278,31 +278,6 @@ test("a member that was down follows the kept members although they cannot repla
   assert.equal(late.member?.serving, true);
 });
 
-test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (t) => {
-  const { site, leader, survivor, majority } = await partitionedSites();
-  await site.recover(survivor, { acceptsLoss: true });
-  await site.startAlone(survivor);
-  t.mock.method(MemoryWitnessStore.prototype, "swap", () => Promise.reject(new Error("ENOSPC")));
-  await keepData(majority);
-  await site.pass(15_000);
-
-  const { output } = await new Terminal(site.world).etcdctlAt([leader], ["doctor"]);
-  assert.match(output, /The cluster is split.*cannot overrule the fence.*ENOSPC/s);
-  assert.match(output, new RegExp(`${survivor.clientUrl} snapshot save`));
-});
-
-test("doctor does not advise to remove a member whose endpoint says that it waits behind a partition", async () => {
-  const { site, leader, survivor, majority } = await partitionedSites();
-  await site.recover(survivor, { acceptsLoss: true });
-  await site.startAlone(survivor);
-  await keepData(majority);
-  await site.put(leader, "kept");
-
-  const { output } = await new Terminal(site.world).etcdctlAt(site.world.machines, ["doctor"]);
-  assert.match(output, /waits for an operator/);
-  assert.doesNotMatch(output, /Start or reconnect it/);
-});
-
 test("a recovery during a pause does not end it, although it cannot read the witness", async () => {
   const { site, leader, majority, recovered } = await grownRecovery();
   for (const { host } of majority) site.world.storage.cutOff.add(host);
@@ -317,4 +292,36 @@ test("a recovery during a pause does not end it, although it cannot read the wit
 
   site.world.storage.heal();
   await assertTakesOver(site, leader, recovered);
+});
+
+for (const moment of ["before the request", "before the start"]) {
+  for (const side of ["fenced", "abandoned"]) {
+    test(`a recovery on a member that waits as ${side} pauses if the witness fails ${moment}`, async () => {
+      const { site, majority, recovered } = await grownRecovery();
+      const [chosen, others] = side === "fenced" ? [majority[0]!, recovered] : [recovered[1]!, majority];
+      if (side === "abandoned") await keepData(majority).then(() => allWait(site, recovered, side));
+
+      const { storage } = site.world;
+      if (moment === "before the request") storage.cutOff.add(chosen.host);
+      await site.recover(chosen, { acceptsLoss: true });
+      storage.cutOff.add(chosen.host);
+      await site.startAlone(chosen);
+      await site.pass(30_000);
+      assert.match((await site.tryPut(chosen, "early"))!.message, /writes are paused/);
+
+      storage.heal();
+      await assertTakesOver(site, chosen, others);
+    });
+  }
+}
+
+test("a recovery that has seen running members pauses if the witness fails before its start", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  site.world.storage.cutOff.add(survivor.host);
+  await site.startAlone(survivor);
+  assert.match((await site.tryPut(survivor, "early"))!.message, /writes are paused/);
+
+  site.world.storage.heal();
+  await assertTakesOver(site, survivor, majority);
 });

@@ -231,11 +231,18 @@ export class QuorumRecovery {
   }
 
   async #begin(recovery: ForcedRecovery): Promise<string | undefined> {
-    const clearance = await beginRecovery(this.#parts.ports, recovery);
+    const { ports, options } = this.#parts;
+    const { disk } = ports;
+    const { dataDir } = options;
+
+    const { witnessId, fence } = (await readQuarantine(disk, dataDir)) ?? {};
+    const stoppedBy = witnessId !== undefined && fence !== undefined && { [witnessId]: fence };
+    const clearance = await beginRecovery(ports, {
+      ...recovery,
+      rivals: { ...stoppedBy, ...recovery.request?.rivals },
+    });
     if ("refusal" in clearance) return clearance.refusal;
 
-    const { disk } = this.#parts.ports;
-    const { dataDir } = this.#parts.options;
     const { backupUrl } = await readLocations(disk, dataDir);
     if (recovery.request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
 

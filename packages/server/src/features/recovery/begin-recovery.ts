@@ -9,12 +9,13 @@ import { assert } from "../../lib/assert.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
-import type { FenceOwner, OldWitness, PendingClaim } from "../../state/membership/index.ts";
+import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../state/membership/index.ts";
 import { fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
   type RecoveryPorts,
+  showsOthers,
   signOfLifeMs,
   targetOf,
   UnfinishedWatchError,
@@ -25,8 +26,8 @@ import {
 } from "./consult-witness.ts";
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
 import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
-import type { RecoveryRequest } from "./recovery-files.ts";
-import { findSupersessions } from "./supersession.ts";
+import type { RecoveryRequest, Rivals } from "./recovery-files.ts";
+import { findSupersessions, oldWitnessesOf, type Superseded } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
 const pollMs = 1_000;
@@ -45,13 +46,15 @@ export interface ForcedRecovery {
   readonly request: RecoveryRequest | undefined;
   /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
   readonly hasMoved: boolean;
+  /** The witnesses that have shown another cluster before this start. */
+  readonly rivals?: Rivals | undefined;
 }
 
 /** The facts that the new generation records, or the reason why the recovery is refused. */
 export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness"> | { readonly refusal: string };
 
 /** A recovery that has consulted its witness. */
-interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "mayBeDrill"> {
+interface Fencing extends Pick<ForcedRecovery, "request" | "rivals">, Pick<PendingClaim, "mayBeDrill"> {
   readonly owner: FenceOwner;
   readonly target: WitnessTarget;
   readonly witness: WitnessFinding;
@@ -60,7 +63,7 @@ interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "m
 /** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, disk, log, random } = ports;
-  const { survivor, request, hasMoved } = recovery;
+  const { survivor, request, hasMoved, rivals } = recovery;
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
@@ -92,15 +95,10 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
     return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
   const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
-  const old = target && witness && (await fence(ports, { target, witness, owner, request, mayBeDrill }));
+  const old = target && witness && (await fence(ports, { target, witness, owner, request, rivals, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;
 
-  // Take the witnesses that show another history with a new owner, so that the members which are removed now do not regain their claim.
-  const pending = { mayBeDrill: false, acceptsLoss, voidFences: [] };
-  const taken = superseded.map(({ witness: { id, url }, stop }) => {
-    return { id, url, owner, pending, takeover: { fence: stop.fence, isDone: false } };
-  });
-  const witnesses = [...taken, ...(old ? [old] : [])];
+  const witnesses = [...takenWitnesses(recovery, { superseded, owner }), ...(old ? [old] : [])];
   const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
 
   if (acceptsLoss) return { loss: "accepted", oldWitness };
@@ -108,6 +106,23 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
 
   assert(survivor.witness === undefined || old !== undefined, "a recovery without loss has fenced its witness");
   return { loss: "none", oldWitness };
+}
+
+/** Returns the old witnesses that show another history, or did before this start, each with a takeover. */
+function takenWitnesses(
+  { survivor, request, rivals }: ForcedRecovery,
+  { superseded, owner }: { readonly superseded: readonly Superseded[]; readonly owner: FenceOwner },
+): OldWitness[] {
+  const acceptsLoss = request?.acceptsLoss === true;
+
+  return oldWitnessesOf(survivor.history).flatMap((old) => {
+    const fence = superseded.find(({ witness }) => witness.id === old.id)?.stop.fence ?? rivals?.[formatId(old.id)];
+    if (fence === undefined) return [];
+
+    // Take it with a new owner, so that the members which are removed now do not regain their claim.
+    const claim = acceptsLoss && { owner, pending: { mayBeDrill: false, acceptsLoss, voidFences: [] } };
+    return { ...old, ...claim, retirement: undefined, takeover: { fence, isDone: false } };
+  });
 }
 
 /** Returns the evidence and the advice if a recovery can lose more than the operator was told when it was requested. */
@@ -132,7 +147,7 @@ function worseningOf(
  */
 async function fence(
   ports: RecoveryPorts,
-  { target, witness, owner, request, mayBeDrill }: Fencing,
+  { target, witness, owner, request, rivals, mayBeDrill }: Fencing,
 ): Promise<OldWitness | { readonly refusal: string }> {
   const { disk } = ports;
   const { witnessId: id, url, memberDir } = target;
@@ -141,17 +156,17 @@ async function fence(
   const voidFences = await readVoidFences({ disk, memberDir });
   const acceptsLoss = request?.acceptsLoss === true;
   const pending = { mayBeDrill, acceptsLoss, voidFences };
-  if (witness instanceof Error) return { ...old, pending };
+  if (witness instanceof Error) {
+    const known = rivals?.[formatId(id)];
+    return { ...old, pending, takeover: known === undefined ? undefined : { fence: known, isDone: false } };
+  }
 
   const fenced = await withWitness(ports, target, (access) =>
     access.fence(witness, { nonce: owner.nonce, acceptsLoss }),
   );
   if (fenced === false) return { refusal: "another member is using the witness" };
 
-  // Even a minority may be serving, with members that cannot reach the witness. The cluster that has claimed a fenced witness writes no
-  // tokens there, so assume that it is running.
-  const mustWait = witness.running.length > 0 || witness.rivalId !== undefined;
-
+  const mustWait = showsOthers(witness);
   const paused = { ...old, takeover: { fence: fenceText(witness.payload), isDone: false } };
 
   if (fenced instanceof Error) {

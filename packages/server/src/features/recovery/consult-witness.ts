@@ -112,6 +112,14 @@ export async function consultWitness(
   });
 }
 
+/**
+ * Returns whether the witness shows members that may be serving. Even a minority may be, with members that cannot reach the witness. The
+ * cluster that has claimed a fenced witness writes no tokens there, so it counts as running.
+ */
+export function showsOthers({ running, rivalId }: WitnessActivity): boolean {
+  return running.length > 0 || rivalId !== undefined;
+}
+
 /** Returns whether other members could be committing without the survivor, given the first evidence. */
 function needsWatch(survivor: Survivor, { isCopy, record, holderId, rivalId }: WitnessEvidence): boolean {
   const others = survivor.membership.voters.flatMap(({ id }) => (id === survivor.memberId ? [] : id));

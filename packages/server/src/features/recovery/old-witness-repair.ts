@@ -9,6 +9,7 @@ import { decodeOldWitnessChange, type OldWitness, oldWitnessConfChange } from ".
 import { changeUnlessDegraded } from "../witness/index.ts";
 
 const intervalMs = 30_000;
+const retryMs = 2_000;
 
 /** A member's old witnesses after a linearizable read; undefined if that read has failed. */
 const section: ReportSection<readonly OldWitness[] | undefined> = {
@@ -26,20 +27,32 @@ const section: ReportSection<readonly OldWitness[] | undefined> = {
 export class OldWitnessRepair implements Service {
   readonly #member: Member;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #isComparing = false;
+  /** The term and the peers of the last comparison. */
+  #compared = "";
 
   constructor(member: Member) {
     this.#member = member;
     member.report.provide(section, () => this.#ownWitnesses());
   }
 
+  /** Compares periodically, and at once after an election or a peer's connection, because an upgrade causes either. */
   tick(): void {
-    const member = this.#member;
-    const { clock } = member.ports;
-    if (!member.isLeader || member.cluster.witness?.wasEverSet !== true || clock.nowMs() < this.#dueMs) return;
+    const { isLeader, term, memberId, membership, cluster, ports } = this.#member;
+    const { clock } = ports;
+    if (!isLeader || cluster.witness?.wasEverSet !== true || this.#isComparing) return;
 
-    this.#dueMs = Number.POSITIVE_INFINITY;
-    void this.#repair().then(() => {
-      this.#dueMs = clock.nowMs() + intervalMs;
+    const peerIds = membership.members
+      .map(({ id }) => id)
+      .filter((id) => id !== memberId && cluster.connectionOf(id).isConnected);
+    const subject = [term, ...peerIds].join();
+    if (subject === this.#compared && clock.nowMs() < this.#dueMs) return;
+
+    this.#compared = subject;
+    this.#isComparing = true;
+    void this.#repair(peerIds).then((isComplete) => {
+      this.#isComparing = false;
+      this.#dueMs = clock.nowMs() + (isComplete ? intervalMs : retryMs);
     });
   }
 
@@ -47,23 +60,26 @@ export class OldWitnessRepair implements Service {
     return (await catchUp(this.#member)) === undefined ? this.#member.membership.oldWitnesses : undefined;
   }
 
-  /** Proposes the old witnesses that only some of the responding members have. */
-  async #repair(): Promise<void> {
+  /** Proposes the old witnesses that only some of the responding members have. Resolves with false if it should be repeated soon. */
+  async #repair(peerIds: readonly bigint[]): Promise<boolean> {
     const member = this.#member;
-    const { membership, memberId, cluster } = member;
-    const own = membership.oldWitnesses;
+    const own = member.membership.oldWitnesses;
 
-    const peers = membership.members.filter(({ id }) => id !== memberId && cluster.connectionOf(id).isConnected);
-    const results = await Promise.all(peers.map(({ id }) => member.reportOf(id, section)));
+    const results = await Promise.all(peerIds.map((id) => member.reportOf(id, section)));
+    const haveResponded = results.every(({ state }) => state !== "failed");
     const lists = [...results.flatMap(({ value }) => (value === undefined ? [] : [value])), own];
 
     // The leader's list is the last, so its version of a witness wins.
     const all = new Map(lists.flat().map((one) => [one.id, one]));
     const witnesses = [...all.values()].filter(({ id }) => lists.some((list) => list.every((one) => one.id !== id)));
 
+    if (witnesses.length === 0) return haveResponded;
+
     // A change in the meantime replaces the list, and explains any difference.
-    if (witnesses.length === 0 || (await this.#ownWitnesses()) !== own) return;
-    if (await changeUnlessDegraded(member, { type: "add", witnesses }))
-      recordAction(member, { action: "share-old-witness", reason: "an earlier release had skipped its record" });
+    if ((await this.#ownWitnesses()) !== own) return false;
+    if (!(await changeUnlessDegraded(member, { type: "add", witnesses }))) return false;
+
+    recordAction(member, { action: "share-old-witness", reason: "an earlier release had skipped its record" });
+    return haveResponded;
   }
 }

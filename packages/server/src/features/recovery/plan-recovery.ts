@@ -133,7 +133,7 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
 
   const quietFate = `${fate}, so for a drill on a copy, add --drill.`;
   if (witness.holderId === undefined) return `no other member holds it.${quietFate}`;
-  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness.${quietFate}`;
+  return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness, unless that is full.${quietFate}`;
 }
 
 function describeRunning(survivor: Survivor, { running, holderId }: WitnessActivity): string {

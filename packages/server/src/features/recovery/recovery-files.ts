@@ -31,7 +31,12 @@ export interface RecoveryRequest {
   readonly othersEndMs?: number | undefined;
   /** The witness tokens of the members that were found stopped, if they were watched. */
   readonly stoppedTokens?: Tokens | undefined;
+  /** The witnesses that showed another cluster. The start must not forget those just because it cannot read them. */
+  readonly rivals?: Rivals | undefined;
 }
+
+/** Maps the hexadecimal ID of each witness that has shown another cluster to the `fenceText` of its record. */
+export type Rivals = Readonly<Record<string, string>>;
 
 /** The places outside the data directory that a member writes to. */
 export interface Locations {
@@ -56,7 +61,8 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     isDrill: fields["isDrill"] === true,
     backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
     othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
-    stoppedTokens: tokensOf(fields["stoppedTokens"]),
+    stoppedTokens: textsOf(fields["stoppedTokens"]),
+    rivals: textsOf(fields["rivals"]),
   };
 }
 
@@ -127,7 +133,7 @@ function textOf(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
-function tokensOf(value: unknown): Tokens | undefined {
+function textsOf(value: unknown): Tokens | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   return Object.fromEntries(Object.entries(value).filter(([, token]) => typeof token === "string"));
 }

@@ -3,8 +3,9 @@ import { memberPaths } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
+import { fenceText } from "../witness/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
+import { consultWitness, type RecoveryPorts, showsOthers } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
@@ -98,6 +99,10 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
   const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
   if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
 
+  const rivals = Object.fromEntries(superseded.map(({ stop }) => [stop.witnessId, stop.fence]));
+  if (survivor.witness !== undefined && witness !== undefined && !(witness instanceof Error) && showsOthers(witness))
+    rivals[formatId(survivor.witness.id)] = fenceText(witness.payload);
+
   const request = {
     state: stateOf(survivor),
     generation: formatId(ports.random.uint64() | 1n),
@@ -107,6 +112,7 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
     backupIndex: backup instanceof Error ? undefined : backup?.index,
     othersEndMs: backup instanceof Error ? undefined : backup?.othersEndMs,
     stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
+    rivals,
   };
   return { outcome: "planned", plan, lines: plan.lines, request };
 }

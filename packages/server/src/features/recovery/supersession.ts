@@ -78,7 +78,7 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
 }
 
 /** Returns a member's old witnesses, with the committed changes that its store lacks after a crash. */
-function oldWitnessesOf({ raftLog, appliedIndex, membership }: OldWitnessHistory): readonly OldWitness[] {
+export function oldWitnessesOf({ raftLog, appliedIndex, membership }: OldWitnessHistory): readonly OldWitness[] {
   const { commit } = raftLog.initialState().hardState;
   return entriesAfter(raftLog, appliedIndex)
     .filter(({ type, index }) => type !== EntryType.normal && index <= commit)
