@@ -325,3 +325,20 @@ test("a recovery that has seen running members pauses if the witness fails befor
   site.world.storage.heal();
   await assertTakesOver(site, survivor, majority);
 });
+
+test("a recovery on a minority that has read a fence pauses if the witness is unreachable by then", async () => {
+  const { site, leader, survivor } = await partitionedSites();
+  site.stopAll();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  leader.start();
+  await site.logged(/cannot use the witness.*has fenced it/);
+
+  site.world.storage.cutOff.add(leader.host);
+  await site.recover(leader, { acceptsLoss: true });
+  await site.startAlone(leader);
+  assert.match((await site.tryPut(leader, "early"))!.message, /writes are paused/);
+
+  site.world.storage.heal();
+  await assertTakesOver(site, leader, [survivor]);
+});

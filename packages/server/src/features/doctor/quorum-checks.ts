@@ -41,10 +41,10 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   }
 }
 
-/** Returns whether no member at the operator's endpoints has confirmed a leader. */
+/** Returns whether no member at the operator's endpoints knows a leader. */
 function isCutOffFromLeader(view: ClusterView): boolean {
   const given = reporting(view.members).filter((member) => givenEndpointOf(view, member) !== undefined);
-  return given.length > 0 && given.every(({ report }) => !report.isCurrent);
+  return given.length > 0 && given.every(({ report }) => report.leaderId === 0n);
 }
 
 /** Finds a cluster that relies on its witness now, and a witness that would not help when it is needed. */

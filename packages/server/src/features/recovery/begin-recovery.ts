@@ -10,12 +10,12 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../state/membership/index.ts";
-import { fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
+import { FenceMemory, fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
   type RecoveryPorts,
-  showsOthers,
+  rivalIn,
   signOfLifeMs,
   targetOf,
   UnfinishedWatchError,
@@ -157,7 +157,9 @@ async function fence(
   const acceptsLoss = request?.acceptsLoss === true;
   const pending = { mayBeDrill, acceptsLoss, voidFences };
   if (witness instanceof Error) {
-    const known = rivals?.[formatId(id)];
+    const { fence: seen } = await FenceMemory.load({ disk, memberDir }, id);
+    const remembered = seen === undefined || seen.isVoid ? undefined : fenceText(seen.payload);
+    const known = rivalIn(witness) ?? rivals?.[formatId(id)] ?? remembered;
     return { ...old, pending, takeover: known === undefined ? undefined : { fence: known, isDone: false } };
   }
 
@@ -166,7 +168,7 @@ async function fence(
   );
   if (fenced === false) return { refusal: "another member is using the witness" };
 
-  const mustWait = showsOthers(witness);
+  const mustWait = rivalIn(witness) !== undefined;
   const paused = { ...old, takeover: { fence: fenceText(witness.payload), isDone: false } };
 
   if (fenced instanceof Error) {

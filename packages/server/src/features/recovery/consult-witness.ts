@@ -10,7 +10,13 @@ import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import type { Clock } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { type WitnessEvidence, WitnessFence, type WitnessOptions, type WitnessPlace } from "../witness/index.ts";
+import {
+  fenceText,
+  type WitnessEvidence,
+  WitnessFence,
+  type WitnessOptions,
+  type WitnessPlace,
+} from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
 /** Maximum time that a running member takes to renew its token and read the witness record. It does both every 10 s. */
@@ -55,7 +61,15 @@ export interface WitnessActivity extends WitnessEvidence {
 export type WitnessFinding = WitnessActivity | Error;
 
 /** The witness was read and showed that other members may be serving, but it failed before that could be ruled out. */
-export class UnfinishedWatchError extends Error {}
+export class UnfinishedWatchError extends Error {
+  /** The payload of the record that was read. */
+  readonly payload: Uint8Array;
+
+  constructor(cause: Error, payload: Uint8Array) {
+    super(cause.message, { cause });
+    this.payload = payload;
+  }
+}
 
 /** The facts about a survivor that decide how long its witness is watched. */
 export interface Consultation {
@@ -107,17 +121,19 @@ export async function consultWitness(
       return { ...first, running: [], mayBeServing: false, stoppedTokens: undefined };
 
     return await watch(ports.clock, { witness, survivor, first, stoppedTokens }).catch((error: Error) => {
-      throw error instanceof AssertionError ? error : new UnfinishedWatchError(error.message, { cause: error });
+      throw error instanceof AssertionError ? error : new UnfinishedWatchError(error, first.payload);
     });
   });
 }
 
 /**
- * Returns whether the witness shows members that may be serving. Even a minority may be, with members that cannot reach the witness. The
- * cluster that has claimed a fenced witness writes no tokens there, so it counts as running.
+ * Returns the `fenceText` of the record if the witness has shown members that may be serving. Even a minority may be, with members that
+ * cannot reach the witness. The cluster that has claimed a fenced witness writes no tokens there, so it counts as running.
  */
-export function showsOthers({ running, rivalId }: WitnessActivity): boolean {
-  return running.length > 0 || rivalId !== undefined;
+export function rivalIn(finding: WitnessFinding | undefined): string | undefined {
+  if (finding instanceof UnfinishedWatchError) return fenceText(finding.payload);
+  if (finding === undefined || finding instanceof Error) return undefined;
+  return finding.running.length > 0 || finding.rivalId !== undefined ? fenceText(finding.payload) : undefined;
 }
 
 /** Returns whether other members could be committing without the survivor, given the first evidence. */

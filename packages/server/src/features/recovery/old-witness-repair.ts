@@ -9,7 +9,7 @@ import { decodeOldWitnessChange, type OldWitness, oldWitnessConfChange } from ".
 import { changeUnlessDegraded } from "../witness/index.ts";
 
 const intervalMs = 30_000;
-const retryMs = 2_000;
+const retryMsMin = 2_000;
 
 /** A member's old witnesses after a linearizable read; undefined if that read has failed. */
 const section: ReportSection<readonly OldWitness[] | undefined> = {
@@ -27,6 +27,7 @@ const section: ReportSection<readonly OldWitness[] | undefined> = {
 export class OldWitnessRepair implements Service {
   readonly #member: Member;
   #dueMs = Number.NEGATIVE_INFINITY;
+  #retryMs = retryMsMin;
   #isComparing = false;
   /** The term and the peers of the last comparison. */
   #compared = "";
@@ -52,7 +53,8 @@ export class OldWitnessRepair implements Service {
     this.#isComparing = true;
     void this.#repair(peerIds).then((isComplete) => {
       this.#isComparing = false;
-      this.#dueMs = clock.nowMs() + (isComplete ? intervalMs : retryMs);
+      this.#dueMs = clock.nowMs() + (isComplete ? intervalMs : this.#retryMs);
+      this.#retryMs = isComplete ? retryMsMin : Math.min(2 * this.#retryMs, intervalMs);
     });
   }
 

@@ -70,7 +70,10 @@ export function planRecovery(survivor: Survivor, findings: Findings): RecoveryPl
   if (findings.acceptsLoss && !findings.isDrill && others.length > 0)
     lines.push("With --accept-data-loss, other members also discard the writes that they accept from now on.");
   if (survivor.isQuarantined)
-    lines.push("This member waits for an operator, so its cluster may have gone on with another history.");
+    lines.push(
+      "This member waits for an operator, so its cluster may have gone on with another history. If a witness was the cause, " +
+        "writes are paused until the recovered cluster can use that witness, and --accept-data-loss then STOPS the other cluster.",
+    );
   else if (loss === "possible" && survivor.isInEveryMajority && survivor.witness === undefined && !findings.isDrill)
     lines.push("With two voters there is no such write, unless the voters changed just before the failure.");
   if (survivor.witness !== undefined) lines.push(`Witness: ${describeWitness(survivor, findings)}`);

@@ -3,15 +3,15 @@ import { memberPaths } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { fenceText } from "../witness/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts, showsOthers } from "./consult-witness.ts";
+import { consultWitness, type RecoveryPorts, rivalIn } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
   type Locations,
   type RecoveryRequest,
   readLocations,
+  readRequest,
   spendToken,
   writeRequest,
 } from "./recovery-files.ts";
@@ -99,9 +99,13 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
   const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
   if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
 
-  const rivals = Object.fromEntries(superseded.map(({ stop }) => [stop.witnessId, stop.fence]));
-  if (survivor.witness !== undefined && witness !== undefined && !(witness instanceof Error) && showsOthers(witness))
-    rivals[formatId(survivor.witness.id)] = fenceText(witness.payload);
+  // An earlier request may have seen a cluster that an outage of the witness hides now.
+  const earlier = await readRequest(ports.disk, survivor.dataDir);
+  const rivals = earlier?.state === stateOf(survivor) ? { ...earlier.rivals } : {};
+  for (const { stop } of superseded) rivals[stop.witnessId] = stop.fence;
+
+  const rival = rivalIn(witness);
+  if (survivor.witness !== undefined && rival !== undefined) rivals[formatId(survivor.witness.id)] = rival;
 
   const request = {
     state: stateOf(survivor),

@@ -100,7 +100,8 @@ export class FenceGuard {
 
     // The cluster may have overruled the fence, and not have replaced the witness yet.
     const old = membership.oldWitnesses.find(({ id }) => id === monitor?.setting.id);
-    if (old?.owner === undefined && old?.takeover?.fence === fenceText(fence.payload)) return undefined;
+    const overruled = [old?.takeover?.fence, ...(old?.pending?.voidFences ?? [])];
+    if (old?.owner === undefined && overruled.includes(fenceText(fence.payload))) return undefined;
 
     // A member that joins the recovered cluster could find the fence while it replays the old log, in which it is not a voter.
     return membership.voters.some(({ id }) => id === memberId) ? fence.payload : undefined;

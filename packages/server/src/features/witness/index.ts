@@ -1,6 +1,7 @@
 export { tokenPathIn } from "./clone-guard.ts";
 export {
   type FenceAddress,
+  FenceMemory,
   fenceText,
   overruleFence,
   readOverruledFences,

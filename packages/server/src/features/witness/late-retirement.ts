@@ -1,7 +1,7 @@
 /**
  * Records a former witness as an old one after a member of release 1.1 has changed it, because that release does not (ADR 0033).
  *
- * Invariant: only a change after the member has caught up counts. A replayed one may concern a witness that was forgotten since.
+ * Invariant: only a change after the member has first caught up counts. One that it replays at its start may concern a witness that was forgotten since.
  */
 import { waitMs } from "../../lib/wait.ts";
 import { catchUp, type Member } from "../../member/index.ts";
