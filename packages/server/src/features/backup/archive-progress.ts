@@ -1,13 +1,5 @@
 /** Tracks the objects of a timeline, from listings and from this member's uploads. */
-import {
-  type ArchivePoint,
-  type CheckpointInfo,
-  type Heartbeat,
-  type Overlap,
-  overlapsOf,
-  type SegmentInfo,
-  type Timeline,
-} from "./archive/index.ts";
+import type { ArchivePoint, CheckpointInfo, Heartbeat, SegmentInfo, Timeline } from "./archive/index.ts";
 
 /** Tracks the end of a timeline, and the newest point that has an unbroken chain of segments from a checkpoint. */
 export class ArchiveProgress {
@@ -19,8 +11,8 @@ export class ArchiveProgress {
   restorable: ArchivePoint | undefined;
   /** The names of the segments that lead from the newest checkpoint to `restorable`. */
   chain: string[] = [];
-  /** The overlaps among the segments that end at the newest checkpoint or later, as of the last full listing. */
-  overlaps: readonly Overlap[] = [];
+  /** The segments that end at the newest checkpoint or later, as of the last full listing. */
+  listed: readonly SegmentInfo[] = [];
   /** The heartbeat that caused the last full listing. */
   #listedFor: Heartbeat | undefined;
   /** False until the timeline has been listed once. */
@@ -94,7 +86,7 @@ export class ArchiveProgress {
       if (found.tail !== undefined) break;
     }
 
-    found.overlaps = overlapsOf(listed.filter(({ index }) => index >= (found.checkpoints.at(-1)?.index ?? 0)));
+    found.listed = listed.filter(({ index }) => index >= (found.checkpoints.at(-1)?.index ?? 0));
     Object.assign(this, found, { isKnown: true });
     this.#listedFor = cause ?? this.#listedFor;
   }

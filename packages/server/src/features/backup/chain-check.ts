@@ -1,47 +1,67 @@
 /**
  * Checks in the background that the newest checkpoint and the segments after it can be read. Listings detect deleted objects, and
  * downloading the objects one at a time detects altered ones. Both are throttled, so their cost does not grow with the archive.
- * Segments that overlap are compared, because two copies of a cluster can both upload before either notices the other.
+ * Objects that have an entry in common are compared, because two copies of a cluster can both upload before either notices the other.
  */
 
 import { ObjectStoreError } from "../../ports/index.ts";
 import {
-  ArchiveError,
+  ArchiveDivergenceError,
   type CheckpointInfo,
   checkParts,
   describeConflict,
   findConflict,
+  findDispute,
   intactSegmentsOf,
   isArchiveDamage,
   type Overlap,
+  overlapsOf,
   partName,
   type SegmentInfo,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
-import type { Obstacle } from "./segment-writer.ts";
+import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 
 /** The pause after each LIST request, in upload intervals. A check makes three such requests, plus one per thousand segments. */
 const intervalsPerList = 30;
 const namesPerList = 1_000;
 const downloadBytesPerInterval = 16 * 1024;
+/** The first pause between two checks after another uploader was seen, in upload intervals. Each later pause is twice as long. */
+const firstPauseIntervals = 2;
+
+/** The checkpoint that is being checked, and the damage that was found in it or after it. */
+interface Base {
+  readonly checkpoint: CheckpointInfo;
+  partCount: number;
+  /** The position of the next object to download. */
+  next: number;
+  damage: string | undefined;
+  /** The names of the segments, and of the pairs of segments, that were found not to affect a restore from the checkpoint. */
+  readonly compared: Set<string>;
+}
 
 /** The uploader's check of the objects that a default restore reads. */
 export class ChainCheck {
   readonly #context: BackupContext;
   readonly #progress: ArchiveProgress;
-  /** The checkpoint that is being checked, and the damage that was found in it or after it. */
-  #base:
-    | { readonly checkpoint: CheckpointInfo; partCount: number; next: number; damage: string | undefined }
-    | undefined;
-  /** The pairs of overlapping segments that were found not to affect a restore from that checkpoint. */
-  #compared = new Set<string>();
+  readonly #writer: SegmentWriter;
+  #base: Base | undefined;
+  #splitIndex = -1;
+  /** The limit of the next pause between two listings, in upload intervals. */
+  #pauseMax = Number.POSITIVE_INFINITY;
   #listAtMs = 0;
   #downloadAtMs = 0;
 
-  constructor(context: BackupContext, progress: ArchiveProgress) {
+  constructor(context: BackupContext, { progress, writer }: { progress: ArchiveProgress; writer: SegmentWriter }) {
     this.#context = context;
     this.#progress = progress;
+    this.#writer = writer;
+  }
+
+  /** The last index at which the timeline may have another history's entry, so that a checkpoint would be disputed; -1 without a split. */
+  get splitIndex(): number {
+    return this.#splitIndex;
   }
 
   /** The reason why the newest point cannot be restored until there is a new checkpoint; undefined if no damage was found. */
@@ -50,9 +70,13 @@ export class ChainCheck {
     return base?.checkpoint.name === this.#progress.checkpoints.at(-1)?.name ? base?.damage : undefined;
   }
 
-  /** Makes the next step list the timeline. Call it when another cluster may have written to it. */
+  /**
+   * Makes the next step list the timeline, and later ones at growing intervals. Call it when another cluster may have written to
+   * the timeline, because its last upload can still be on the way.
+   */
   listSoon(): void {
     this.#listAtMs = 0;
+    this.#pauseMax = firstPauseIntervals;
   }
 
   /**
@@ -71,13 +95,14 @@ export class ChainCheck {
     if (checkpoint === undefined) return undefined;
 
     const isNew = checkpoint.name !== this.#base?.checkpoint.name;
-    const base = isNew ? { checkpoint, partCount: 0, next: 0, damage: undefined } : this.#base!;
-    if (isNew) this.#compared.clear();
+    const base: Base = isNew
+      ? { checkpoint, partCount: 0, next: 0, damage: undefined, compared: new Set() }
+      : this.#base!;
     try {
       if (isNew || nowMs >= this.#listAtMs) {
-        base.partCount = await this.#checkManifests(checkpoint);
-        await this.#checkOverlaps(checkpoint);
-        this.#listAtMs = nowMs + (3 + progress.chain.length / namesPerList) * intervalsPerList * options.intervalMs;
+        await this.#checkCheckpoint(base);
+        await this.#checkOverlaps(base);
+        this.#scheduleListing(nowMs, (3 + progress.chain.length / namesPerList) * intervalsPerList);
       } else if (base.damage === undefined && nowMs >= this.#downloadAtMs) {
         const { length } = await progress.timeline.store.get(this.#nameAt(base, base.next));
         base.next = (base.next + 1) % (1 + base.partCount + progress.chain.length);
@@ -90,7 +115,10 @@ export class ChainCheck {
       if (base.damage === undefined)
         ports.log.warn("found a damaged backup object; uploading a new snapshot", { error: error.message });
       base.damage = `the newest point cannot be restored: ${error.message}`;
-      this.#listAtMs = nowMs + intervalsPerList * options.intervalMs;
+      if (error instanceof ArchiveDivergenceError)
+        this.#splitIndex = Math.max(checkpoint.index, progress.tail?.index ?? 0);
+
+      this.#scheduleListing(nowMs, intervalsPerList);
       await progress.readAll();
     }
 
@@ -98,34 +126,50 @@ export class ChainCheck {
     return undefined;
   }
 
+  #scheduleListing(nowMs: number, pauseIntervals: number): void {
+    this.#listAtMs = nowMs + Math.min(pauseIntervals, this.#pauseMax) * this.#context.options.intervalMs;
+    this.#pauseMax *= 2;
+  }
+
   /**
-   * Checks that the newest checkpoint is complete, and returns its number of parts. Also reads the oldest manifest, to detect that
-   * an old encryption key which is still needed has been removed.
+   * Checks that the newest checkpoint is complete and has this cluster's history, and records its number of parts. Also reads the
+   * oldest manifest, to detect that an old encryption key which is still needed has been removed.
    */
-  async #checkManifests(checkpoint: CheckpointInfo): Promise<number> {
-    const { timeline, checkpoints } = this.#progress;
+  async #checkCheckpoint(base: Base): Promise<void> {
+    const { timeline, checkpoints, listed } = this.#progress;
+    const { name, index } = base.checkpoint;
     await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {
       if (!isArchiveDamage(error) || (error instanceof ObjectStoreError && error.failure === "wrongKey")) throw error;
     });
-    const { partCount } = await timeline.manifest(checkpoint);
-    await checkParts(timeline.store, { name: checkpoint.name, partCount });
-    return partCount;
+
+    const { partCount, fingerprint = "" } = await timeline.manifest(base.checkpoint);
+    await checkParts(timeline.store, { name, partCount });
+    base.partCount = partCount;
+
+    if (await this.#writer.contradicts({ index, fingerprint }))
+      throw new ArchiveDivergenceError(`object ${name} belongs to another history than this cluster's`);
+
+    const segments = listed.filter((one) => one.firstIndex <= index + 1 && !base.compared.has(one.name));
+    const entry = { owner: `object ${name}`, index, fingerprint };
+    const dispute = await findDispute({ timeline, heartbeat: undefined, segments }, entry);
+    if (dispute !== undefined) throw dispute;
+    for (const segment of segments) base.compared.add(segment.name);
   }
 
-  /** Throws an `ArchiveError` if segments of different histories make a restore from `checkpoint` ambiguous. */
-  async #checkOverlaps({ index: afterIndex }: CheckpointInfo): Promise<void> {
-    const { timeline, overlaps } = this.#progress;
+  /** Throws an `ArchiveDivergenceError` if segments of different histories make a restore from the checkpoint ambiguous. */
+  async #checkOverlaps({ checkpoint: { index: afterIndex }, compared }: Base): Promise<void> {
+    const { timeline, listed } = this.#progress;
     // Damage after the checkpoint is reported, because the segment that replaces it in a restore may be of another history.
     const read = (segment: SegmentInfo) =>
       segment.index > afterIndex ? timeline.read(segment) : intactSegmentsOf(timeline)(segment);
 
-    const unchecked = overlaps.filter((overlap) => !this.#compared.has(keyOf(overlap)));
+    const unchecked = overlapsOf(listed).filter((overlap) => !compared.has(keyOf(overlap)));
     const conflict = await findConflict(unchecked, { afterIndex }, read);
-    if (conflict !== undefined) throw new ArchiveError(describeConflict(conflict));
-    this.#compared = new Set(overlaps.map(keyOf));
+    if (conflict !== undefined) throw new ArchiveDivergenceError(describeConflict(conflict));
+    for (const overlap of unchecked) compared.add(keyOf(overlap));
   }
 
-  #nameAt({ checkpoint, partCount }: { checkpoint: CheckpointInfo; partCount: number }, position: number): string {
+  #nameAt({ checkpoint, partCount }: Base, position: number): string {
     if (position < partCount) return partName(checkpoint.name, position);
     return this.#progress.chain[position - partCount] ?? checkpoint.name;
   }

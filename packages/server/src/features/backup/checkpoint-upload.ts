@@ -14,6 +14,7 @@ import {
   writeCheckpoint,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
+import type { SegmentWriter } from "./segment-writer.ts";
 
 const growthCheckMs = 200;
 /**
@@ -26,6 +27,7 @@ const growthBytesMin = 256 * 1024 * 1024;
 export class CheckpointUpload {
   /** The name of the checkpoint's manifest. */
   readonly name: string;
+  readonly #index: number;
   readonly #member: Member;
   readonly #timeline: Timeline;
   readonly #view: BackendView;
@@ -48,6 +50,7 @@ export class CheckpointUpload {
     this.#timeline = timeline;
     this.#view = backend.view();
     const index = readAppliedIndex(this.#view);
+    this.#index = index;
 
     const newest = progress.checkpoints.at(-1);
     // A checkpoint that replaces a damaged one must sort after it, even if the clock went back.
@@ -59,10 +62,11 @@ export class CheckpointUpload {
   }
 
   /** Uploads the checkpoint, and closes the store view as soon as it is read. */
-  async run(parent: TimelineParent | undefined): Promise<void> {
+  async run(parent: TimelineParent | undefined, writer: SegmentWriter): Promise<void> {
     const settings = applySettingsOf(this.#member);
     try {
-      await writeCheckpoint(this.#timeline.store, { name: this.name, content: this.#content(), parent, settings });
+      const details = { parent, settings, fingerprint: await writer.fingerprintAt(this.#index) };
+      await writeCheckpoint(this.#timeline.store, { ...details, name: this.name, content: this.#content() });
     } finally {
       this.#closeView();
     }

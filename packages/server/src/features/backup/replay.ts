@@ -11,6 +11,7 @@ import {
   type ArchivePoint,
   type CheckpointInfo,
   type EntryRun,
+  type ReadPosition,
   type Stamp,
   type Timeline,
 } from "./archive/index.ts";
@@ -48,6 +49,7 @@ export interface ReplayLimits {
 
 interface LoadedCheckpoint {
   readonly checkpoint: CheckpointInfo;
+  readonly fingerprint: string | undefined;
   readonly state: MemberState;
   readonly dropper: HistoryDropper;
 }
@@ -74,6 +76,8 @@ export class Replay {
   readonly state: MemberState;
   readonly #parts: ReplayParts;
   readonly #dropper: HistoryDropper;
+  /** The last entry of the checkpoint, which the first segment must continue. */
+  readonly #start: ReadPosition;
   #point: ArchivePoint;
   #committing: Promise<void> = Promise.resolve();
   /** The revision of the last compaction that was carried out, and the size of the store after it. */
@@ -85,7 +89,7 @@ export class Replay {
    */
   static async load(parts: ReplayParts, checkpoint: CheckpointInfo): Promise<Replay> {
     const { ports, backend, timeline, onProgress, historyMax = Number.POSITIVE_INFINITY } = parts;
-    const { settings, contentBytes: total } = await timeline.manifest(checkpoint);
+    const { settings, fingerprint, contentBytes: total } = await timeline.manifest(checkpoint);
     async function* content() {
       let done = 0;
       for await (const part of timeline.content(checkpoint)) {
@@ -108,12 +112,13 @@ export class Replay {
       { ...offlineOptions, ...settings },
       { ...source, storeOptions: { ...storeOptions, restored: await index.finish(backend) } },
     );
-    return new Replay(parts, { checkpoint, state, dropper: index.dropper });
+    return new Replay(parts, { checkpoint, fingerprint, state, dropper: index.dropper });
   }
 
-  private constructor(parts: ReplayParts, { checkpoint, state, dropper }: LoadedCheckpoint) {
+  private constructor(parts: ReplayParts, { checkpoint, fingerprint, state, dropper }: LoadedCheckpoint) {
     this.#parts = parts;
     this.#dropper = dropper;
+    this.#start = { index: checkpoint.index, fingerprint };
     this.#point = checkpoint;
     this.state = state;
     this.#compacted = { revision: state.store.compactRevision, bytesInUse: parts.backend.sizeInUseBytes };
@@ -134,7 +139,8 @@ export class Replay {
     const startIndex = this.#point.index;
     if (startIndex === limits.toIndex) return true;
 
-    for await (const run of timeline.entriesAfter({ index: startIndex })) {
+    const position = startIndex === this.#start.index ? this.#start : { index: startIndex };
+    for await (const run of timeline.entriesAfter(position)) {
       const isDone = this.#applyRun(run, limits);
       this.state.machine.stage();
       onProgress({ phase: "changes", done: this.#point.index - startIndex, total: endIndex - startIndex });

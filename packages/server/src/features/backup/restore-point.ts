@@ -12,15 +12,17 @@ import {
   type ArchiveTarget,
   type CheckpointInfo,
   type Conflict,
+  checkUndisputed,
   describeConflict,
   describePoint,
   findConflict,
   intactSegmentsOf,
   isArchiveDamage,
   isPruned,
+  listEvidence,
   listOverlaps,
   locateTarget,
-  type Overlap,
+  overlapsOf,
   type RestorePlan,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
@@ -34,7 +36,7 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 const attemptsMax = 10;
 
 /**
- * Loads the newest intact checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
+ * Loads the newest intact and undisputed checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
  * the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the newest
  * restorable point before that object. It also throws if the result depends on entries on which two segments disagree.
  */
@@ -64,7 +66,6 @@ interface Loaded {
 /** The damage that stopped a replay, if any, and the comparison of the segments after its checkpoint. */
 interface Outcome {
   readonly error: Error | undefined;
-  readonly overlaps: readonly Overlap[];
   /** The earliest conflict after the checkpoint. It can lie beyond the replay's point only if `error` is set. */
   readonly conflict: Conflict | undefined;
 }
@@ -85,7 +86,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     const overlaps = await listOverlaps(timeline, checkpoint.index);
     const range = { afterIndex: checkpoint.index, throughIndex: error === undefined ? replay.point.index : undefined };
     const conflict = await findConflict(overlaps, range, intactSegmentsOf(timeline));
-    if (error !== undefined || conflict !== undefined) throw await refusal(plan, loaded, { error, overlaps, conflict });
+    if (error !== undefined || conflict !== undefined) throw await refusal(plan, loaded, { error, conflict });
 
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
@@ -102,7 +103,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
 /** Returns the error for a replay that has failed or is ambiguous. It suggests only points that are not ambiguous. */
 async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Promise<ArchiveError> {
   const { replay, checkpoint, damage } = loaded;
-  const { error, overlaps, conflict } = outcome;
+  const { error, conflict } = outcome;
   const { point } = replay;
   const flagsFor = (index: number) => `--timeline ${plan.timeline.path} --to-index ${index}`;
   const listOf = (problem: string | undefined) =>
@@ -119,7 +120,7 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
 
   // Without two segments to compare, the histories may have parted anywhere after the checkpoint.
   const safeIndex = crossed?.safeIndex ?? checkpoint.index;
-  const next = await nextUnambiguous(plan, { overlaps, afterIndex: safeIndex });
+  const next = await nextUnambiguous(plan, safeIndex);
   const later =
     next === undefined
       ? "No later snapshot can be used yet"
@@ -131,13 +132,21 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
 }
 
 /** Returns the first checkpoint after `afterIndex` that the restore has not tried, and from which a replay can continue. */
-async function nextUnambiguous(
-  { timeline, checkpoints: tried }: RestorePlan,
-  { overlaps, afterIndex }: { readonly overlaps: readonly Overlap[]; readonly afterIndex: number },
-): Promise<CheckpointInfo | undefined> {
+async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<CheckpointInfo | undefined> {
+  const { timeline, checkpoints: tried } = plan;
+  const evidence = await listEvidence(plan, afterIndex);
+  const overlaps = overlapsOf(evidence.segments);
+
   for (const checkpoint of await timeline.checkpoints()) {
     const { index, name } = checkpoint;
     if (index <= afterIndex || tried.some((other) => other.name === name)) continue;
+
+    try {
+      await checkUndisputed(checkpoint, evidence);
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+      continue;
+    }
 
     const range = { afterIndex: index, throughIndex: index + 1 };
     if ((await findConflict(overlaps, range, intactSegmentsOf(timeline))) === undefined) return checkpoint;
@@ -177,10 +186,11 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
   return `timeline ${timeline.path} is known to be complete only up to ${known}. Changes between then and ${wanted}, if any, are not restored`;
 }
 
-async function loadIntact(parts: ReplayParts, { checkpoints }: RestorePlan): Promise<Loaded> {
+async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded> {
   let damage: Error | undefined;
-  for (const checkpoint of checkpoints) {
+  for (const checkpoint of plan.checkpoints) {
     try {
+      await checkUndisputed(checkpoint, plan);
       return { replay: await Replay.load(parts, checkpoint), checkpoint, damage };
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;

@@ -35,7 +35,9 @@ export class SegmentWriter {
 
   /** Whether no other member has extended the timeline since this member last checked or extended it. */
   get isAtTail(): boolean {
-    return this.#link?.name === this.#progress.tail?.name;
+    const { tail, checkpoints } = this.#progress;
+    const { appliedIndex } = this.#context.member.state.store;
+    return this.#link?.name === tail?.name && (checkpoints.at(-1)?.index ?? 0) <= appliedIndex;
   }
 
   /** Returns the index and fingerprint of this member's last applied entry, for a heartbeat. */
@@ -48,8 +50,14 @@ export class SegmentWriter {
   /** Returns whether another uploader's last entry is proven not to be in this cluster's log. */
   async contradicts({ index, fingerprint }: Heartbeat["applied"]): Promise<boolean> {
     if (!(await this.#hasApplied(index))) return true;
-    const own = fingerprint === "" ? undefined : await this.#entryAt(index);
-    return own !== undefined && fingerprintOf(own) !== fingerprint;
+    const own = fingerprint === "" ? undefined : await this.fingerprintAt(index);
+    return own !== undefined && own !== fingerprint;
+  }
+
+  /** Returns the fingerprint of an applied entry; undefined if it is no longer in memory or in the log. */
+  async fingerprintAt(index: number): Promise<string | undefined> {
+    const entry = await this.#entryAt(index);
+    return entry && fingerprintOf(entry);
   }
 
   async #hasApplied(index: number): Promise<boolean> {
@@ -70,10 +78,9 @@ export class SegmentWriter {
       return { reason: "divergence", detail: "the archive has entries that this cluster does not have" };
 
     this.#startIndex = this.#context.member.state.store.appliedIndex + 1;
-    const own = tail && (await this.#entryAt(tail.index));
 
     let continuity: Continuity = "continues";
-    let fingerprint = own && fingerprintOf(own);
+    let fingerprint = tail && (await this.fingerprintAt(tail.index));
     try {
       const archived =
         tail && fingerprintOf(required((await timeline.read(tail)).entries.at(-1), "a segment has entries"));

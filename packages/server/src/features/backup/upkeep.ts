@@ -17,12 +17,14 @@ import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
 import { applySettingsOf, CheckpointUpload } from "./checkpoint-upload.ts";
 import { FailureLog } from "./failure-log.ts";
+import type { SegmentWriter } from "./segment-writer.ts";
 import type { TimelineRecord } from "./timeline-record.ts";
 
 /** The timeline to maintain, with its record and heartbeats. */
 interface Maintained {
   readonly record: TimelineRecord;
   readonly progress: ArchiveProgress;
+  readonly writer: SegmentWriter;
   readonly heartbeats: HeartbeatWatcher;
 }
 
@@ -154,7 +156,7 @@ export class Upkeep {
     const { member, counters } = this.#context;
     const { ports } = member;
     try {
-      await upload.run(this.#target.record.parent);
+      await upload.run(this.#target.record.parent, this.#target.writer);
       ports.log.info("uploaded a backup snapshot", { object: upload.name });
       counters.snapshots.inc();
       this.#snapshotFailures.succeeded();

@@ -18,7 +18,7 @@ import {
   whyNotDefault,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
+import { type BackupContext, caughtUp, commitNoOp, proposeRecord } from "./backup-context.ts";
 import { ChainCheck } from "./chain-check.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
@@ -89,7 +89,7 @@ export class Uploader {
     this.#target = target;
     this.#incarnation = context.member.ports.random.uint64().toString(16);
     this.#upkeep = new Upkeep(context, target);
-    this.#chain = new ChainCheck(context, target.progress);
+    this.#chain = new ChainCheck(context, target);
   }
 
   /** The reason why a default restore would not produce this timeline's newest state, or else the last upkeep error, if any. */
@@ -144,6 +144,7 @@ export class Uploader {
 
     const isRotated = previous?.keyId !== undefined && previous.keyId !== this.keyId;
     if (continuity === "damaged" || isRotated) this.#upkeep.requestCheckpoint();
+    if (previous !== undefined) this.#chain.listSoon();
     return undefined;
   }
 
@@ -189,9 +190,10 @@ export class Uploader {
     if (this.#upkeep.takeChange()) await progress.readCheckpoints();
 
     const obstacle = await this.#chain.step();
-    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
     const { problem, checkpoints } = this.#newestHeartbeat;
     if (problem !== (this.#restoreProblem ?? "") || checkpoints !== progress.checkpointsSummary) await this.#beat({});
+
+    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) await this.#replaceCheckpoint();
     return obstacle;
   }
 
@@ -208,6 +210,13 @@ export class Uploader {
   /** Stops uploading, and aborts a snapshot upload in progress. */
   abort(): void {
     this.#upkeep.abort();
+  }
+
+  /** Requests a new checkpoint. After a split, an idle cluster first commits an entry, so that the other side has none at its index. */
+  async #replaceCheckpoint(): Promise<void> {
+    const { member } = this.#context;
+    if (member.state.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
+    this.#upkeep.requestCheckpoint();
   }
 
   #missingKey(): Obstacle {

@@ -13,15 +13,18 @@ import {
   ArchiveGapError,
   type ArchivePoint,
   type CheckpointInfo,
+  checkUndisputed,
   describeConflict,
   describePoint,
+  type Evidence,
   findConflict,
   intactSegmentsOf,
   isArchiveDamage,
   isPruned,
+  listEvidence,
   listOverlaps,
   type Overlap,
-  type Timeline,
+  overlapsOf,
   type TimelineOverview,
 } from "./archive/index.ts";
 import { Replay } from "./replay.ts";
@@ -91,11 +94,14 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
 }
 
 /** Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of later ones. */
-async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: TimelineOverview): Promise<Checked[]> {
-  const overlaps = await listOverlaps(timeline, checkpoints[0]?.index ?? 0);
+async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise<Checked[]> {
+  const { timeline, checkpoints, end } = overview;
+  const evidence = await listEvidence(overview, checkpoints[0]?.index ?? 0);
+  const overlaps = overlapsOf(evidence.segments);
+
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {
-    const stretch = { timeline, overlaps, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const stretch = { evidence, overlaps, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
     const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
     const isIntact = result.faults.length === 0 && result.gap === undefined;
     if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
@@ -105,7 +111,7 @@ async function checkAll(parts: VerifyParts, { timeline, checkpoints, end }: Time
 }
 
 interface Stretch {
-  readonly timeline: Timeline;
+  readonly evidence: Evidence;
   readonly overlaps: readonly Overlap[];
   readonly checkpoint: CheckpointInfo;
   readonly next: CheckpointInfo | undefined;
@@ -115,10 +121,12 @@ interface Stretch {
 }
 
 async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
-  const { timeline, overlaps, checkpoint, next, end, before } = stretch;
+  const { evidence, overlaps, checkpoint, next, end, before } = stretch;
+  const { timeline } = evidence;
   const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
   let replay: Replay | undefined;
   try {
+    await checkUndisputed(checkpoint, evidence);
     replay = await Replay.load({ ...parts, timeline }, checkpoint);
     if (before?.point.index === checkpoint.index) {
       result.isCompared = true;
@@ -197,7 +205,9 @@ async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty
     const overlaps = await listOverlaps(timeline, base.index);
     const conflict = await findConflict(overlaps, { afterIndex: base.index }, intactSegmentsOf(timeline));
     await parts.withStore(async (backend) => {
-      const replay = await Replay.load({ ...parts, backend, timeline }, base).catch(() => undefined);
+      const replay = await checkUndisputed(base, overview)
+        .then(() => Replay.load({ ...parts, backend, timeline }, base))
+        .catch(() => undefined);
       await replay?.advance({ toIndex: conflict?.safeIndex }, end.index).catch(() => {});
       replay?.close();
       if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;

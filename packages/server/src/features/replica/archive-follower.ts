@@ -13,11 +13,13 @@ import type { Clock, Logger, ObjectStore } from "../../ports/index.ts";
 import {
   ArchiveError,
   type CheckpointInfo,
+  checkUndisputed,
   chooseTimeline,
   type EntryRun,
   fingerprintOf,
   isArchiveDamage,
   listTimelines,
+  newestHeartbeat,
   Timeline,
 } from "../backup/archive/index.ts";
 import { PrimaryWatch } from "./primary-watch.ts";
@@ -141,7 +143,10 @@ export class ArchiveFollower {
 
     const work = await primary.poll();
     if (work !== "none" || this.#stuckSinceMs !== undefined) {
-      const obstacle = (await this.#copyEntries(primary)) ?? primary.contradiction(machine.record?.position);
+      const obstacle = await this.#copyEntries(primary);
+      const dispute = await primary.dispute(machine.record?.position);
+      if (dispute !== undefined) return await this.#resolve(primary, dispute);
+
       const isThorough = obstacle !== undefined || work === "all" || this.#stuckSinceMs !== undefined;
       if (isThorough && !(await this.#checkEnd(primary, obstacle))) return;
     }
@@ -166,17 +171,26 @@ export class ArchiveFollower {
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
   }
 
+  /** Replaces a disputed state with an undisputed checkpoint. Throws the dispute if there is none that the replica can use. */
+  async #resolve(primary: PrimaryWatch, dispute: Error): Promise<void> {
+    const { timeline } = primary.successor() ?? primary;
+    try {
+      await this.#load(timeline, this.#usable(await timeline.checkpoints()));
+    } catch (error) {
+      throw isArchiveDamage(error) ? dispute : error;
+    }
+  }
+
   /**
    * Returns whether the replica has applied the whole timeline. If it has been stuck for `gapTimeoutMs`, loads a newer checkpoint,
-   * or throws if there is none. A checkpoint at the replica's own index counts as newer if the primary contradicts that entry.
+   * or throws if there is none.
    */
   async #checkEnd(primary: PrimaryWatch, found: Error | undefined): Promise<boolean> {
-    const { clock, machine } = this.#parts;
+    const { clock } = this.#parts;
     const { timeline } = primary;
 
     const checkpoints = await timeline.checkpoints();
-    const isContradicted = primary.contradiction(machine.record?.position) !== undefined;
-    const newer = this.#usable(checkpoints).filter(({ index }) => isContradicted || index > this.#index);
+    const newer = this.#usable(checkpoints).filter(({ index }) => index > this.#index);
     const obstacle = found ?? primary.shortfall(this.#index);
     if (obstacle === undefined && newer.length === 0) {
       this.#stuckSinceMs = undefined;
@@ -219,11 +233,14 @@ export class ArchiveFollower {
     );
   }
 
-  /** Loads the newest of these checkpoints that is intact. */
+  /** Loads the newest of these checkpoints that is intact and undisputed. */
   async #load(timeline: Timeline, checkpoints: readonly CheckpointInfo[]): Promise<void> {
+    const heartbeat = await newestHeartbeat(timeline);
+
     let damage: Error | undefined;
     for (const checkpoint of checkpoints.toReversed()) {
       try {
+        await checkUndisputed(checkpoint, { timeline, heartbeat });
         return await this.#loadOne(timeline, checkpoint);
       } catch (error) {
         if (!isArchiveDamage(error)) throw error;
@@ -236,10 +253,11 @@ export class ArchiveFollower {
   async #loadOne(timeline: Timeline, checkpoint: CheckpointInfo): Promise<void> {
     const { machine, log, propose } = this.#parts;
     const { index, revision, timeMs, name } = checkpoint;
-    const { maxLearners } = (await timeline.manifest(checkpoint)).settings;
+    const { settings, fingerprint = "" } = await timeline.manifest(checkpoint);
+    const { maxLearners } = settings;
     log.info("loading a checkpoint of the primary", { checkpoint: name, revision });
     await propose([
-      { load: { timeline: timeline.path, position: { index, revision, timeMs, fingerprint: "" }, maxLearners } },
+      { load: { timeline: timeline.path, position: { index, revision, timeMs, fingerprint }, maxLearners } },
     ]);
 
     let number = 0;

@@ -7,9 +7,11 @@ import type { Clock } from "../../ports/index.ts";
 import {
   ArchiveError,
   currentTimelines,
+  findDispute,
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
+  listEvidence,
   listTimelines,
   quietIntervals,
   standingOf,
@@ -54,6 +56,8 @@ export class PrimaryWatch {
   #wroteMs: number;
   #listedMs = Number.NEGATIVE_INFINITY;
   #needsListing = true;
+  /** The replica's index at the last comparison that found no dispute. */
+  #undisputedIndex = 0;
 
   constructor(timeline: Timeline, { clock, isChosen }: { clock: Clock; isChosen: boolean }) {
     this.timeline = timeline;
@@ -117,16 +121,20 @@ export class PrimaryWatch {
   }
 
   /**
-   * Returns an error if the newest heartbeat names another entry than the one at the replica's position. An empty fingerprint
-   * contradicts nothing, so loading a checkpoint always ends a contradiction.
+   * Returns an error if the replica's last entry may come from the other side of a split. It compares only if a full listing is due,
+   * or the replica has just reached the newest heartbeat's entry.
    */
-  contradiction(position: replicapb.ReplicaPosition | undefined): Error | undefined {
-    const applied = this.#heartbeats.newest?.applied;
-    if (!applied?.fingerprint || !position?.fingerprint) return undefined;
-    if (applied.index !== position.index || applied.fingerprint === position.fingerprint) return undefined;
-    return new ArchiveError(
-      `the replica's entry ${position.index} belongs to another history than the primary's; waiting for its next checkpoint`,
-    );
+  async dispute(position: replicapb.ReplicaPosition | undefined): Promise<Error | undefined> {
+    const { index = 0, fingerprint } = position ?? {};
+    const heartbeat = this.#heartbeats.newest;
+    const heartbeatIndex = heartbeat?.applied.index ?? 0;
+    this.#needsListing ||= this.#undisputedIndex < heartbeatIndex && heartbeatIndex <= index;
+    if (!this.#needsListing) return undefined;
+
+    const evidence = await listEvidence({ timeline: this.timeline, heartbeat }, index);
+    const dispute = await findDispute(evidence, { owner: `the replica's entry ${index}`, index, fingerprint });
+    if (dispute === undefined) this.#undisputedIndex = index;
+    return dispute && new ArchiveError(`${dispute.message}; waiting for the primary's next checkpoint`);
   }
 
   /**

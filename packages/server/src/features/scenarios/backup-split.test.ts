@@ -3,7 +3,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Entry } from "@etcd-ts/raft";
 import { put } from "../../member/testing/index.ts";
-import { type SegmentInfo, type Stamp, Timeline } from "../backup/archive/index.ts";
+import {
+  type ArchivePoint,
+  checkpointName,
+  type SegmentInfo,
+  type Stamp,
+  Timeline,
+  writeCheckpoint,
+} from "../backup/archive/index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
 const hourMs = 3_600_000;
@@ -52,6 +59,15 @@ async function fixture() {
     return await timeline.append({ previous: undefined, entries, stamps }, stamps.at(-1)!.revision);
   }
 
+  /** Uploads a snapshot of the other side at a point, with none of this side's keys. Returns its name. */
+  async function uploadOtherSnapshot(point: ArchivePoint): Promise<string> {
+    const [empty] = await timeline.checkpoints();
+    const name = checkpointName(timeline.path, point);
+    const manifest = await timeline.manifest(empty!);
+    await writeCheckpoint(timeline.store, { ...manifest, fingerprint: "99", name, content: timeline.content(empty!) });
+    return name;
+  }
+
   /** Lets the uploader list the timeline twice, and returns the number of snapshots afterwards. */
   async function idle(): Promise<number> {
     const endMs = host.clock.nowMs() + 25_000;
@@ -73,7 +89,7 @@ async function fixture() {
     return { message, indexes };
   }
 
-  return { archive, write, repeat, idle, refused };
+  return { host, member, archive, timeline, write, repeat, uploadOtherSnapshot, idle, refused };
 }
 
 test("a restore into a split fails, and names both objects and the points on either side", async () => {
@@ -89,7 +105,7 @@ test("a restore into a split fails, and names both objects and the points on eit
   }
 
   assert.equal(await idle(), 2);
-  assert.deepEqual((await refused({ toIndex: own.index })).indexes, [own.index - 1, end.index]);
+  assert.deepEqual((await refused({ toIndex: own.index })).indexes, [own.index - 1, end.index + 1]);
   const { index } = await write();
   assert.equal((await archive.restore()).point.index, index);
 });
@@ -111,38 +127,89 @@ test("the uploader finds a conflict between segments that are not neighbors in t
   await repeat({ first, last: last - 1, split: first, rejoin: first + 1 });
 
   assert.equal(await idle(), 2);
-  assert.equal((await archive.restore()).point.index, last);
+  assert.equal((await archive.restore()).point.index, last + 1);
 });
 
-test("a segment that ends at a snapshot and contradicts one that continues past it causes one new snapshot", async () => {
-  const { archive, write, repeat, idle, refused } = await fixture();
-  const { index } = await write(2);
-  await repeat({ first: index - 1, last: index - 1, split: 0 });
+test("a snapshot that a segment disputes is not restored, and the uploader replaces it once", async () => {
+  const { archive, timeline, write, repeat, idle, refused } = await fixture();
+  const { index: earlier } = await write(2);
+  await repeat({ first: earlier - 1, last: earlier - 1, split: 0 });
   assert.equal(await idle(), 2);
 
+  const { index } = (await timeline.checkpoints()).at(-1)!;
   const { index: last } = await write(2);
-  const own = await repeat({ first: index, last: index + 1, split: last });
   const other = await repeat({ first: index, last: index, split: index });
   const { message, indexes } = await refused();
-  assert.ok(message.includes(own.name) && message.includes(other.name), message);
-  assert.deepEqual(indexes, [index]);
+  assert.ok(message.includes(other.name), message);
+  assert.deepEqual(indexes, [earlier - 2]);
 
   assert.equal(await idle(), 3);
-  assert.equal((await archive.restore()).point.index, last);
+  assert.equal((await archive.restore()).point.index, last + 1);
 });
 
-test("a conflict that ends at the newest snapshot causes no further snapshots, and later points can be restored", async () => {
+test("an idle cluster moves past a conflict at its last entry, so that one new snapshot is enough", async () => {
   const { archive, write, repeat, idle } = await fixture();
   const { index } = await write(2);
   // The longer segment is listed first, so the uploader still finds its own history at the end of the timeline.
   await repeat({ first: index - 1, last: index, split: index + 1 });
   await repeat({ first: index, last: index, split: index });
   assert.equal(await idle(), 2);
-  assert.equal((await archive.restore()).point.index, index);
+  assert.equal((await archive.restore()).point.index, index + 1);
 
   await write();
   assert.equal(await idle(), 2);
-  assert.equal((await archive.restore()).point.index, index + 1);
+  assert.equal((await archive.restore()).point.index, index + 2);
+});
+
+for (const laterCount of [0, 2]) {
+  test(`the other side's snapshot is passed over, reported and replaced (${laterCount} later changes)`, async () => {
+    const { member, archive, write, uploadOtherSnapshot, idle } = await fixture();
+    const other = await uploadOtherSnapshot(await write(2));
+    await write(laterCount);
+    const restoredKeys = async () => (await archive.restore()).state.store.keyCount;
+
+    assert.equal(await restoredKeys(), 2 + laterCount);
+    assert.ok(archive.warnings.pop()?.includes(`object ${other} and object`));
+    await assert.rejects(archive.verify(), /checkpoint and object .* belong to different histories/);
+
+    assert.equal(await idle(), 3);
+    assert.equal(await restoredKeys(), 2 + laterCount);
+    assert.deepEqual([archive.warnings, member.backupStatus()!.error], [[], undefined]);
+  });
+}
+
+test("a snapshot beyond the last uploader's end is not restored if a split precedes it", async () => {
+  const { archive, write, repeat, uploadOtherSnapshot, refused } = await fixture();
+  const own = await write(2);
+  await repeat({ first: own.index, last: own.index, split: own.index });
+  await uploadOtherSnapshot({ ...own, index: own.index + 5 });
+
+  assert.deepEqual((await refused()).indexes, [own.index - 1]);
+  await assert.rejects(archive.verify(), /checkpoint may belong to either/);
+});
+
+test("the uploader leaves a timeline whose newest snapshot is ahead of the cluster", async () => {
+  const { member, timeline, write, uploadOtherSnapshot, idle } = await fixture();
+  const own = await write(2);
+  await uploadOtherSnapshot({ ...own, index: own.index + 50 });
+
+  await idle();
+  assert.notEqual(member.backupStatus()!.timeline, timeline.path);
+  assert.notEqual(member.backupStatus()!.error, undefined);
+});
+
+test("a new uploader notices within a few intervals what its predecessor still uploads", async () => {
+  const { host, member: first, archive, write, repeat } = await fixture();
+  const { index } = await write(2);
+  await host.done((done) => void first.stop().then(() => done(), done));
+  const member = await host.start();
+  await host.done((done) => void member.published().then(() => done(), done));
+  await host.until(() => member.backupStatus()!.isUploading && member.backupStatus()!.error === undefined);
+
+  await repeat({ first: index, last: index, split: index });
+  const uploadedMs = host.clock.nowMs();
+  await host.until(() => archive.names(".checkpoint").length === 2);
+  assert.ok(host.clock.nowMs() - uploadedMs < 1_000);
 });
 
 test("a restore that finds a diverged segment with nothing to compare suggests only the snapshot", async () => {

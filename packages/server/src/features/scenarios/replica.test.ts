@@ -21,7 +21,7 @@ import { buckets, ObjectStoreError } from "../../ports/index.ts";
 import { SeededRandom } from "../../ports/testing/index.ts";
 import type { RequestField } from "../../state/apply/index.ts";
 import { nobody } from "../../state/auth/index.ts";
-import { Timeline } from "../backup/archive/index.ts";
+import { checkpointName, Timeline, writeCheckpoint } from "../backup/archive/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
 import { MemoryObjectStore } from "../backup/testing/index.ts";
 import type { FullMember } from "../index.ts";
@@ -292,12 +292,12 @@ async function followOtherSide(count: number) {
 }
 
 for (const count of [1, 3]) {
-  test(`a replica with the other side's entries reports that, and loads a checkpoint at the same index once (${count})`, async () => {
+  test(`a replica with the other side's entries reports that, and loads the primary's next checkpoint once (${count})`, async () => {
     const { sites, primary, record, promote } = await followOtherSide(count);
     for (let at = 0; at < count; at++) await sites.propose(primary, put(`own${at}`));
 
-    await sites.until(() => /another history/.test(record().problem));
-    await assert.rejects(promote(), /another history/);
+    await sites.until(() => /different histories/.test(record().problem));
+    await assert.rejects(promote(), /different histories/);
 
     await sites.until(() => record().source?.position?.index === primary.appliedIndex && record().problem === "");
     await sites.pass(1_000);
@@ -319,7 +319,7 @@ test("a replica with the other side's entries does not load a checkpoint that wo
   await sites.until(() => primary.backupStatus()?.lastSnapshot?.index === primary.appliedIndex);
   await sites.pass(5_000);
 
-  assert.match(record().problem, /another history/);
+  assert.match(record().problem, /different histories/);
   assert.equal(record().position?.revision, primary.store.currentRevision + 1);
 });
 
@@ -327,10 +327,38 @@ test("a replica that has followed the other side past the primary's index stops 
   const { sites, primary, record, promote } = await followOtherSide(3);
   await sites.propose(primary, put("own"));
 
-  await sites.until(() => record().problem !== "");
+  await sites.until(() => readTimelineRecord(primary.v2).timeline !== record().source?.timeline);
   await sites.pass(5_000);
-  assert.notEqual(readTimelineRecord(primary.v2).timeline, record().source?.timeline);
   await assert.rejects(promote(), /two copies of the cluster/);
+});
+
+test("a replica that has followed the other side is promoted only with --force, even if the primary stops first", async () => {
+  const { sites, primary, record, promote } = await followOtherSide(3);
+  await sites.propose(primary, put("own"));
+  await sites.pass(400);
+  await sites.primary.kill(sites.primary.hosts[0]!);
+
+  await assert.rejects(promote(), /different histories.*--force/);
+  await sites.pass(40_000);
+  assert.match(record().problem, /different histories/);
+});
+
+test("a new replica does not load the other side's checkpoint", async () => {
+  const sites = new Sites();
+  const primary = await sites.startPrimary({ snapshotIntervalMs: 1e9 });
+  await sites.propose(primary, put("own"));
+  await sites.until(() => primary.backupStatus()?.newestRestorable?.index === primary.appliedIndex);
+  const { newestRestorable, timeline: path } = primary.backupStatus()!;
+  await sites.primary.kill(sites.primary.hosts[0]!);
+
+  const timeline = new Timeline(new MemoryObjectStore(sites.objects), path);
+  const [empty] = await timeline.checkpoints();
+  const details = { ...(await timeline.manifest(empty!)), fingerprint: "99" };
+  const name = checkpointName(path, newestRestorable!);
+  await writeCheckpoint(timeline.store, { ...details, name, content: timeline.content(empty!) });
+
+  await sites.startReplica();
+  await sites.until(() => sites.replicas.every(({ store }) => store.keyCount === 1));
 });
 
 test("a replica with the other side's entries loads a later checkpoint once the primary has passed its index", async () => {

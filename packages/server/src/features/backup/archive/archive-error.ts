@@ -12,7 +12,7 @@ export class ArchiveGapError extends ArchiveError {
   override readonly name = "ArchiveGapError";
 }
 
-/** Thrown if a segment continues another history than the entries before it. It does not show where the two histories parted. */
+/** Thrown if objects of a timeline belong to different histories. It does not show where those parted. */
 export class ArchiveDivergenceError extends ArchiveError {
   override readonly name = "ArchiveDivergenceError";
 }

@@ -29,6 +29,8 @@ export interface ApplySettings {
 export interface CheckpointDetails {
   readonly parent: TimelineParent | undefined;
   readonly settings: ApplySettings;
+  /** The fingerprint of the last entry in the store. Undefined if the uploader's log lacked that entry, or it ran release 1.1. */
+  readonly fingerprint?: string | undefined;
 }
 
 /** The manifest of a complete checkpoint. */
@@ -49,7 +51,7 @@ const partsAhead = 3;
 
 /** Uploads a checkpoint. If it rejects, the checkpoint is either complete or not listed. */
 export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUpload): Promise<void> {
-  const { name, content, parent, settings } = upload;
+  const { name, content, parent, settings, fingerprint } = upload;
   let partCount = 0;
   let contentBytes = 0;
   for await (const part of inParts(content)) {
@@ -57,7 +59,7 @@ export async function writeCheckpoint(store: ObjectStore, upload: CheckpointUplo
     contentBytes += part.length;
   }
 
-  const manifest: CheckpointManifest = { parent, settings, partCount, contentBytes };
+  const manifest: CheckpointManifest = { parent, settings, fingerprint, partCount, contentBytes };
   // Check that all parts still exist: if another member has taken over the backup, it deletes parts that have no manifest.
   await checkParts(store, { name, partCount });
   await store.put(name, encodeHeader(manifest));

@@ -20,11 +20,13 @@ export {
   writeCheckpoint,
 } from "./checkpoint.ts";
 export { chooseTimeline, doubtsAbout, findTimelines, listTimelines, newTimelineId } from "./choose-timeline.ts";
+export { checkUndisputed, type Evidence, findDispute, listEvidence } from "./disputes.ts";
 export {
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
   isHeartbeatName,
+  newestHeartbeat,
   pruneHeartbeats,
   quietIntervals,
   type TimelineHeader,

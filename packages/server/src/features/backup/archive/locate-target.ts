@@ -3,6 +3,7 @@ import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
 import { chooseTimeline, doubtsAbout, listTimelines, startOf } from "./choose-timeline.ts";
 import { type ClusterIdentity, timelineOfCluster } from "./cluster-history.ts";
+import type { Heartbeat } from "./heartbeat.ts";
 import { standingOf, type TimelineOverview } from "./lineage.ts";
 import { locateTime } from "./locate-time.ts";
 import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
@@ -32,6 +33,7 @@ export interface RestorePlan {
   /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
   readonly end: ArchivePoint;
+  readonly heartbeat: Heartbeat | undefined;
   /** The time up to which the timeline is known to be complete. */
   readonly completeAtMs: number;
   /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
@@ -69,6 +71,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
         timeline,
         checkpoints: checkpoints.reverse(),
         end,
+        heartbeat: overview.heartbeat,
         completeAtMs: overview.completeAtMs,
         throughIndex: byTime?.throughIndex,
         warnings: [...doubts, ...(byTime?.warning === undefined ? [] : [byTime.warning])],

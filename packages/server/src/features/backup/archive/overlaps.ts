@@ -38,14 +38,9 @@ export function overlapsOf(segments: readonly SegmentInfo[]): Overlap[] {
   return overlaps;
 }
 
-/**
- * Returns the overlaps among the segments that end at `afterIndex` or later. It downloads nothing, but lists to the end of the
- * timeline, because a long segment is listed far from its first entry.
- */
+/** Returns the overlaps among the segments that end at `afterIndex` or later. It downloads nothing. */
 export async function listOverlaps(timeline: Timeline, afterIndex: number): Promise<Overlap[]> {
-  const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(afterIndex)) segments.push(segment);
-  return overlapsOf(segments);
+  return overlapsOf(await timeline.listSegments(afterIndex));
 }
 
 /** Returns a reader that leaves out damaged and deleted segments, as a replay does. */

@@ -23,7 +23,7 @@ export interface Stamp {
 /** Links a segment to the one that it continues. */
 export interface SegmentLink {
   readonly name: string;
-  /** The fingerprint of the previous segment's last entry (see `fingerprintOf`). */
+  /** The fingerprint of the previous segment's last entry (see `fingerprintOf`); empty if it is unknown. */
   readonly fingerprint: string;
 }
 
@@ -57,6 +57,15 @@ export function fingerprintOf({ term, type, data }: Entry): string {
     if (error instanceof DecodeError) return `${term}`;
     throw error;
   }
+}
+
+/** Returns the fingerprint of the entry at `index`, if the segment holds that entry or links to it. */
+export function fingerprintAt({ previous, entries }: Segment, index: number): string | undefined {
+  const at = index - entries[0]!.index;
+  if (at === -1) return previous?.fingerprint || undefined;
+
+  const entry = entries[at];
+  return entry && fingerprintOf(entry);
 }
 
 /** Encodes a segment into a new array. */

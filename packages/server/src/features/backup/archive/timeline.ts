@@ -20,7 +20,7 @@ import {
   segmentsFrom,
 } from "./object-names.ts";
 import { readAhead } from "./read-ahead.ts";
-import { decodeSegment, encodeSegment, fingerprintOf, type Segment, type Stamp } from "./segment.ts";
+import { decodeSegment, encodeSegment, fingerprintAt, fingerprintOf, type Segment, type Stamp } from "./segment.ts";
 
 /** The entries of one segment that follow those already read, and their stamps. */
 export interface EntryRun {
@@ -77,6 +77,13 @@ export class Timeline {
       const segment = parseSegmentName(name);
       if (segment !== undefined) yield segment;
     }
+  }
+
+  /** Returns all that `segments` yields. A long segment is listed far from its first entry, so a comparison needs all of them. */
+  async listSegments(index: number): Promise<SegmentInfo[]> {
+    const found: SegmentInfo[] = [];
+    for await (const segment of this.segments(index)) found.push(segment);
+    return found;
   }
 
   /** Returns the last of the segments that end at `index` or later, if there is any. */
@@ -147,7 +154,7 @@ function runAfter(at: ReadPosition, { segment, content }: { segment: SegmentInfo
     throw new ArchiveGapError(`the archive has a gap before object ${segment.name}: ${absent} were not uploaded`);
   }
 
-  const fingerprint = known > 0 ? fingerprintOf(entries[known - 1]!) : previous?.fingerprint;
+  const fingerprint = fingerprintAt(content, at.index);
   if (fingerprint !== undefined && at.fingerprint !== undefined && fingerprint !== at.fingerprint) {
     throw new ArchiveDivergenceError(
       `object ${segment.name} belongs to a history that has diverged at or before entry ${at.index}`,
