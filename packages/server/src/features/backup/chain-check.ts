@@ -9,9 +9,8 @@ import {
   ArchiveDivergenceError,
   type CheckpointInfo,
   checkParts,
-  describeConflict,
+  compareWithSegments,
   findConflict,
-  findDispute,
   intactSegmentsOf,
   isArchiveDamage,
   type Overlap,
@@ -27,8 +26,8 @@ import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 const intervalsPerList = 30;
 const namesPerList = 1_000;
 const downloadBytesPerInterval = 16 * 1024;
-/** The first pause between two checks after another uploader was seen, in upload intervals. Each later pause is twice as long. */
-const firstPauseIntervals = 2;
+/** The first pause after another uploader was seen, as a fraction of the usual one. Each later pause is three times as long. */
+const firstPauseFraction = 1 / 27;
 
 /** The checkpoint that is being checked, and the damage that was found in it or after it. */
 interface Base {
@@ -37,7 +36,7 @@ interface Base {
   /** The position of the next object to download. */
   next: number;
   damage: string | undefined;
-  /** The names of the segments, and of the pairs of segments, that were found not to affect a restore from the checkpoint. */
+  /** The names of the objects, and of the pairs of segments, that were found not to affect a restore from the checkpoint. */
   readonly compared: Set<string>;
 }
 
@@ -48,8 +47,8 @@ export class ChainCheck {
   readonly #writer: SegmentWriter;
   #base: Base | undefined;
   #splitIndex = -1;
-  /** The limit of the next pause between two listings, in upload intervals. */
-  #pauseMax = Number.POSITIVE_INFINITY;
+  /** The next pause between two listings, as a fraction of the usual one. */
+  #pauseFraction = 1;
   #listAtMs = 0;
   #downloadAtMs = 0;
 
@@ -76,7 +75,7 @@ export class ChainCheck {
    */
   listSoon(): void {
     this.#listAtMs = 0;
-    this.#pauseMax = firstPauseIntervals;
+    this.#pauseFraction = firstPauseFraction;
   }
 
   /**
@@ -127,8 +126,8 @@ export class ChainCheck {
   }
 
   #scheduleListing(nowMs: number, pauseIntervals: number): void {
-    this.#listAtMs = nowMs + Math.min(pauseIntervals, this.#pauseMax) * this.#context.options.intervalMs;
-    this.#pauseMax *= 2;
+    this.#listAtMs = nowMs + this.#pauseFraction * pauseIntervals * this.#context.options.intervalMs;
+    this.#pauseFraction = Math.min(1, 3 * this.#pauseFraction);
   }
 
   /**
@@ -146,13 +145,14 @@ export class ChainCheck {
     await checkParts(timeline.store, { name, partCount });
     base.partCount = partCount;
 
-    if (await this.#writer.contradicts({ index, fingerprint }))
+    if (!base.compared.has(name) && (await this.#writer.contradicts({ index, fingerprint })))
       throw new ArchiveDivergenceError(`object ${name} belongs to another history than this cluster's`);
+    base.compared.add(name);
 
     const segments = listed.filter((one) => one.firstIndex <= index + 1 && !base.compared.has(one.name));
     const entry = { owner: `object ${name}`, index, fingerprint };
-    const dispute = await findDispute({ timeline, heartbeat: undefined, segments }, entry);
-    if (dispute !== undefined) throw dispute;
+    const { contradiction } = await compareWithSegments({ timeline, segments }, entry);
+    if (contradiction !== undefined) throw new ArchiveDivergenceError(contradiction);
     for (const segment of segments) base.compared.add(segment.name);
   }
 
@@ -165,7 +165,7 @@ export class ChainCheck {
 
     const unchecked = overlapsOf(listed).filter((overlap) => !compared.has(keyOf(overlap)));
     const conflict = await findConflict(unchecked, { afterIndex }, read);
-    if (conflict !== undefined) throw new ArchiveDivergenceError(describeConflict(conflict));
+    if (conflict !== undefined) throw new ArchiveDivergenceError(conflict.reason);
     for (const overlap of unchecked) compared.add(keyOf(overlap));
   }
 

@@ -11,18 +11,14 @@ import {
   ArchiveError,
   type ArchiveTarget,
   type CheckpointInfo,
-  type Conflict,
   checkUndisputed,
-  describeConflict,
+  type Doubt,
   describePoint,
-  findConflict,
-  intactSegmentsOf,
+  findDoubt,
   isArchiveDamage,
   isPruned,
   listEvidence,
-  listOverlaps,
   locateTarget,
-  overlapsOf,
   type RestorePlan,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
@@ -38,7 +34,7 @@ const attemptsMax = 10;
 /**
  * Loads the newest intact and undisputed checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
  * the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the newest
- * restorable point before that object. It also throws if the result depends on entries on which two segments disagree.
+ * restorable point before that object. It also throws if the result depends on entries on which two objects disagree.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -66,12 +62,11 @@ interface Loaded {
 /** The damage that stopped a replay, if any, and the comparison of the segments after its checkpoint. */
 interface Outcome {
   readonly error: Error | undefined;
-  /** The earliest conflict after the checkpoint. It can lie beyond the replay's point only if `error` is set. */
-  readonly conflict: Conflict | undefined;
+  /** The earliest doubt after the checkpoint. It can lie beyond the replay's point only if `error` is set. */
+  readonly doubt: Doubt | undefined;
 }
 
 async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarget): Promise<Replay> {
-  const { timeline } = plan;
   const loaded = await loadIntact(parts, plan);
   const { replay, checkpoint, damage } = loaded;
   try {
@@ -83,10 +78,10 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     });
 
     // List after the replay, so that the listing includes every segment that was replayed.
-    const overlaps = await listOverlaps(timeline, checkpoint.index);
+    const evidence = await listEvidence(plan, checkpoint.index);
     const range = { afterIndex: checkpoint.index, throughIndex: error === undefined ? replay.point.index : undefined };
-    const conflict = await findConflict(overlaps, range, intactSegmentsOf(timeline));
-    if (error !== undefined || conflict !== undefined) throw await refusal(plan, loaded, { error, conflict });
+    const doubt = await findDoubt(evidence, range);
+    if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
     for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
@@ -103,22 +98,22 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
 /** Returns the error for a replay that has failed or is ambiguous. It suggests only points that are not ambiguous. */
 async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Promise<ArchiveError> {
   const { replay, checkpoint, damage } = loaded;
-  const { error, conflict } = outcome;
+  const { error, doubt } = outcome;
   const { point } = replay;
   const flagsFor = (index: number) => `--timeline ${plan.timeline.path} --to-index ${index}`;
   const listOf = (problem: string | undefined) =>
     [...new Set([damage?.message, problem])].filter(Boolean).join(", and ");
 
-  const crossed = conflict !== undefined && conflict.safeIndex < point.index ? conflict : undefined;
+  const crossed = doubt !== undefined && doubt.safeIndex < point.index ? doubt : undefined;
   if (crossed === undefined && !(error instanceof ArchiveDivergenceError)) {
-    // A revision can extend past the point, and so into a conflict.
-    const flags = conflict === undefined ? `--to-revision ${point.revision}` : flagsFor(point.index);
+    // A revision can extend past the point, and so into a split.
+    const flags = doubt === undefined ? `--to-revision ${point.revision}` : flagsFor(point.index);
     return new ArchiveError(
       `${listOf(error?.message)}. The newest restorable point before that is ${describePoint(point)}: pass ${flags}`,
     );
   }
 
-  // Without two segments to compare, the histories may have parted anywhere after the checkpoint.
+  // Without two objects to compare, the histories may have parted anywhere after the checkpoint.
   const safeIndex = crossed?.safeIndex ?? checkpoint.index;
   const next = await nextUnambiguous(plan, safeIndex);
   const later =
@@ -126,7 +121,7 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
       ? "No later snapshot can be used yet"
       : `Points from the snapshot at ${describePoint(next)} on can be restored too: for that snapshot, pass ${flagsFor(next.index)}`;
   return new ArchiveError(
-    `${listOf(crossed === undefined ? error?.message : describeConflict(crossed))}. Both sides of a split cluster have uploaded, ` +
+    `${listOf(crossed?.reason ?? error?.message)}. Both sides of a split cluster have uploaded, ` +
       `so the target may have the other side's changes. For the last point that is not in doubt, pass ${flagsFor(safeIndex)}. ${later}`,
   );
 }
@@ -135,7 +130,6 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
 async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<CheckpointInfo | undefined> {
   const { timeline, checkpoints: tried } = plan;
   const evidence = await listEvidence(plan, afterIndex);
-  const overlaps = overlapsOf(evidence.segments);
 
   for (const checkpoint of await timeline.checkpoints()) {
     const { index, name } = checkpoint;
@@ -149,7 +143,7 @@ async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<C
     }
 
     const range = { afterIndex: index, throughIndex: index + 1 };
-    if ((await findConflict(overlaps, range, intactSegmentsOf(timeline))) === undefined) return checkpoint;
+    if ((await findDoubt(evidence, range)) === undefined) return checkpoint;
   }
   return undefined;
 }

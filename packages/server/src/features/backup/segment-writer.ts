@@ -33,7 +33,7 @@ export class SegmentWriter {
     this.#progress = progress;
   }
 
-  /** Whether no other member has extended the timeline since this member last checked or extended it. */
+  /** Whether no other member has extended the timeline since this member last checked or extended it, even by a checkpoint. */
   get isAtTail(): boolean {
     const { tail, checkpoints } = this.#progress;
     const { appliedIndex } = this.#context.member.state.store;

@@ -13,6 +13,7 @@ import {
   heartbeatPeriodMs,
   quietIntervals,
   standingOf,
+  summarizeFolders,
   type TimelineHeader,
   type TimelineOverview,
   whyNotDefault,
@@ -57,6 +58,8 @@ export const missingKeyProblem =
 const lineageIntervals = 1_800;
 /** The maximum number of backup intervals between comparisons of the timelines, while this timeline is not the default one. */
 const doubtIntervals = 120;
+/** Backup intervals between searches for a new timeline. Its notice is lost if its cluster stops just after it has begun. */
+const searchIntervals = 90;
 /**
  * The maximum length of a heartbeat's `outlived` list. Timelines beyond it are not recorded as side branches, so their standing is
  * undecided until they are pruned.
@@ -80,6 +83,8 @@ export class Uploader {
   #lineage: Comparison = { problem: "the timeline has not been compared with the others yet", pause: 1, dueMs: 0 };
   /** The paths of the timelines to which this uploader has announced its new timeline, and the time of the announcement. */
   #notified: { readonly paths: readonly string[]; readonly atMs: number } | undefined;
+  /** The archive's folders at the last search for a new timeline, and the time of the next search. */
+  #folders = { summary: "", dueMs: 0 };
   #provenMs = Number.NEGATIVE_INFINITY;
   #wroteMs = Number.NEGATIVE_INFINITY;
 
@@ -184,8 +189,11 @@ export class Uploader {
     }
 
     const isNoticed = this.#newestHeartbeat.notice !== undefined || heartbeats.witnessed.size > 0;
-    if (isNoticed || ports.clock.nowMs() - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
+    // Readers trust a checkpoint after a split only if a heartbeat has settled that split.
+    const isUnsettled = this.#newestHeartbeat.complete.index <= this.#chain.splitIndex;
+    if (isNoticed || isUnsettled || ports.clock.nowMs() - this.#provenMs >= heartbeatPeriodMs(options.intervalMs))
       await this.#proveComplete();
+    if (ports.clock.nowMs() >= this.#folders.dueMs) await this.#searchTimelines();
     if (ports.clock.nowMs() >= this.#lineage.dueMs) await this.#compareTimelines();
     if (this.#upkeep.takeChange()) await progress.readCheckpoints();
 
@@ -273,6 +281,14 @@ export class Uploader {
     const isArchived = (progress.archivedIndex ?? 0) >= index;
     await this.#beat(isArchived ? { complete: { index, timeMs } } : {}, { outlived });
     if (isArchived) this.#provenMs = startedMs;
+  }
+
+  /** Makes the comparison of the timelines due if the archive's folders have changed. */
+  async #searchTimelines(): Promise<void> {
+    const { member, options } = this.#context;
+    const summary = await summarizeFolders(this.#target.progress.timeline);
+    if (summary !== this.#folders.summary) this.#lineage = { ...this.#lineage, pause: 1, dueMs: 0 };
+    this.#folders = { summary, dueMs: member.ports.clock.nowMs() + searchIntervals * options.intervalMs };
   }
 
   async #compareTimelines(): Promise<void> {

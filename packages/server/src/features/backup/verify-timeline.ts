@@ -14,17 +14,12 @@ import {
   type ArchivePoint,
   type CheckpointInfo,
   checkUndisputed,
-  describeConflict,
   describePoint,
   type Evidence,
-  findConflict,
-  intactSegmentsOf,
+  findDoubt,
   isArchiveDamage,
   isPruned,
   listEvidence,
-  listOverlaps,
-  type Overlap,
-  overlapsOf,
   type TimelineOverview,
 } from "./archive/index.ts";
 import { Replay } from "./replay.ts";
@@ -72,7 +67,7 @@ const listingsMax = 10;
 
 /**
  * Checks every object that a restore could need, except those that retention deletes meanwhile. Throws an `ArchiveError` that lists
- * all faults and the newest restorable point. Segments of different histories are a fault, even if a later checkpoint follows them.
+ * all faults and the newest restorable point. Objects of different histories are a fault, even if a later checkpoint follows them.
  */
 export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverview): Promise<Verified> {
   const { timeline } = overview;
@@ -97,11 +92,10 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
 async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise<Checked[]> {
   const { timeline, checkpoints, end } = overview;
   const evidence = await listEvidence(overview, checkpoints[0]?.index ?? 0);
-  const overlaps = overlapsOf(evidence.segments);
 
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {
-    const stretch = { evidence, overlaps, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const stretch = { evidence, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
     const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
     const isIntact = result.faults.length === 0 && result.gap === undefined;
     if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
@@ -112,7 +106,6 @@ async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise
 
 interface Stretch {
   readonly evidence: Evidence;
-  readonly overlaps: readonly Overlap[];
   readonly checkpoint: CheckpointInfo;
   readonly next: CheckpointInfo | undefined;
   readonly end: ArchivePoint;
@@ -121,7 +114,7 @@ interface Stretch {
 }
 
 async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
-  const { evidence, overlaps, checkpoint, next, end, before } = stretch;
+  const { evidence, checkpoint, next, end, before } = stretch;
   const { timeline } = evidence;
   const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
   let replay: Replay | undefined;
@@ -134,16 +127,14 @@ async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
     }
 
     const range = { afterIndex: checkpoint.index, throughIndex: next?.index };
-    const conflict = await findConflict(overlaps, range, intactSegmentsOf(timeline));
-    if (conflict !== undefined) {
+    const doubt = await findDoubt(evidence, range);
+    if (doubt !== undefined) {
       const until = next === undefined ? "" : ` and before the snapshot at ${describePoint(next)}`;
-      result.faults.push(
-        `${describeConflict(conflict)}: nothing after index ${conflict.safeIndex}${until} can be restored`,
-      );
+      result.faults.push(`${doubt.reason}: nothing after index ${doubt.safeIndex}${until} can be restored`);
     }
 
-    await replay.advance({ toIndex: conflict?.safeIndex ?? next?.index }, (next ?? end).index);
-    if (conflict === undefined && next !== undefined && replay.point.index < next.index)
+    await replay.advance({ toIndex: doubt?.safeIndex ?? next?.index }, (next ?? end).index);
+    if (doubt === undefined && next !== undefined && replay.point.index < next.index)
       throw new ArchiveGapError(`no segments lead up to object ${next.name}`);
   } catch (error) {
     if (!isArchiveDamage(error)) throw error;
@@ -202,13 +193,13 @@ async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty
   const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
   let newest = reached?.point;
   if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
-    const overlaps = await listOverlaps(timeline, base.index);
-    const conflict = await findConflict(overlaps, { afterIndex: base.index }, intactSegmentsOf(timeline));
+    const evidence = await listEvidence(overview, base.index);
+    const doubt = await findDoubt(evidence, { afterIndex: base.index });
     await parts.withStore(async (backend) => {
-      const replay = await checkUndisputed(base, overview)
+      const replay = await checkUndisputed(base, evidence)
         .then(() => Replay.load({ ...parts, backend, timeline }, base))
         .catch(() => undefined);
-      await replay?.advance({ toIndex: conflict?.safeIndex }, end.index).catch(() => {});
+      await replay?.advance({ toIndex: doubt?.safeIndex }, end.index).catch(() => {});
       replay?.close();
       if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
     });

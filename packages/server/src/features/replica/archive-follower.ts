@@ -19,8 +19,8 @@ import {
   fingerprintOf,
   isArchiveDamage,
   listTimelines,
-  newestHeartbeat,
   Timeline,
+  type TimelineHead,
 } from "../backup/archive/index.ts";
 import { PrimaryWatch } from "./primary-watch.ts";
 import type { ReplicaMachine } from "./replica-machine.ts";
@@ -117,8 +117,8 @@ export class ArchiveFollower {
     await this.#store.reloadKeys?.();
 
     if (machine.record?.source === undefined) {
-      const { timeline, checkpoints } = chooseTimeline(await listTimelines(this.#store), source.timeline);
-      await this.#load(timeline, checkpoints);
+      const chosen = chooseTimeline(await listTimelines(this.#store), source.timeline);
+      await this.#load(chosen, chosen.checkpoints);
     }
 
     const path = machine.record!.source!.timeline;
@@ -153,7 +153,7 @@ export class ArchiveFollower {
 
     primary.listed();
     const successor = primary.successor();
-    if (successor !== undefined) return await this.#load(successor.timeline, this.#usable(successor.checkpoints));
+    if (successor !== undefined) return await this.#load(successor, this.#usable(successor.checkpoints));
 
     const check = primary.check(this.#index);
     if (clock.nowMs() - this.#checkedMs < checkMs - pollMsMin && machine.record?.idleAtMs === check.idleAtMs) return;
@@ -173,9 +173,9 @@ export class ArchiveFollower {
 
   /** Replaces a disputed state with an undisputed checkpoint. Throws the dispute if there is none that the replica can use. */
   async #resolve(primary: PrimaryWatch, dispute: Error): Promise<void> {
-    const { timeline } = primary.successor() ?? primary;
+    const head = primary.successor() ?? primary;
     try {
-      await this.#load(timeline, this.#usable(await timeline.checkpoints()));
+      await this.#load(head, this.#usable(await head.timeline.checkpoints()));
     } catch (error) {
       throw isArchiveDamage(error) ? dispute : error;
     }
@@ -202,8 +202,8 @@ export class ArchiveFollower {
     if (clock.nowMs() - this.#stuckSinceMs < gapTimeoutMs) return false;
 
     const successor = primary.successor();
-    if (successor !== undefined) await this.#load(successor.timeline, this.#usable(successor.checkpoints));
-    else if (newer.length > 0) await this.#load(timeline, newer);
+    if (successor !== undefined) await this.#load(successor, this.#usable(successor.checkpoints));
+    else if (newer.length > 0) await this.#load(primary, newer);
     else throw obstacle!;
     return false;
   }
@@ -234,9 +234,7 @@ export class ArchiveFollower {
   }
 
   /** Loads the newest of these checkpoints that is intact and undisputed. */
-  async #load(timeline: Timeline, checkpoints: readonly CheckpointInfo[]): Promise<void> {
-    const heartbeat = await newestHeartbeat(timeline);
-
+  async #load({ timeline, heartbeat }: TimelineHead, checkpoints: readonly CheckpointInfo[]): Promise<void> {
     let damage: Error | undefined;
     for (const checkpoint of checkpoints.toReversed()) {
       try {

@@ -72,6 +72,11 @@ export class PrimaryWatch {
     return this.#heartbeats.newest?.intervalMs ?? 1_000;
   }
 
+  /** The newest heartbeat that has been read. */
+  get heartbeat(): Heartbeat | undefined {
+    return this.#heartbeats.newest;
+  }
+
   /** Makes the next poll compare the timelines and request a full listing. */
   refresh(): void {
     this.#needsListing = true;
@@ -126,15 +131,16 @@ export class PrimaryWatch {
    */
   async dispute(position: replicapb.ReplicaPosition | undefined): Promise<Error | undefined> {
     const { index = 0, fingerprint } = position ?? {};
-    const heartbeat = this.#heartbeats.newest;
-    const heartbeatIndex = heartbeat?.applied.index ?? 0;
+    const heartbeatIndex = this.heartbeat?.applied.index ?? 0;
     this.#needsListing ||= this.#undisputedIndex < heartbeatIndex && heartbeatIndex <= index;
     if (!this.#needsListing) return undefined;
 
-    const evidence = await listEvidence({ timeline: this.timeline, heartbeat }, index);
+    const evidence = await listEvidence(this, index);
     const dispute = await findDispute(evidence, { owner: `the replica's entry ${index}`, index, fingerprint });
-    if (dispute === undefined) this.#undisputedIndex = index;
-    return dispute && new ArchiveError(`${dispute.message}; waiting for the primary's next checkpoint`);
+    if (dispute !== undefined) return new ArchiveError(`${dispute}; waiting for the primary's next checkpoint`);
+
+    this.#undisputedIndex = index;
+    return undefined;
   }
 
   /**

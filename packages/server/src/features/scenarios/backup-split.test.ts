@@ -6,6 +6,8 @@ import { put } from "../../member/testing/index.ts";
 import {
   type ArchivePoint,
   checkpointName,
+  HeartbeatWatcher,
+  pruneTimeline,
   type SegmentInfo,
   type Stamp,
   Timeline,
@@ -162,19 +164,51 @@ test("an idle cluster moves past a conflict at its last entry, so that one new s
 });
 
 for (const laterCount of [0, 2]) {
-  test(`the other side's snapshot is passed over, reported and replaced (${laterCount} later changes)`, async () => {
-    const { member, archive, write, uploadOtherSnapshot, idle } = await fixture();
-    const other = await uploadOtherSnapshot(await write(2));
+  test(`the other side's snapshot is refused, then replaced and passed over (${laterCount} later changes)`, async () => {
+    const { member, archive, write, uploadOtherSnapshot, idle, refused } = await fixture();
+    const point = await write(2);
+    const other = await uploadOtherSnapshot(point);
     await write(laterCount);
-    const restoredKeys = async () => (await archive.restore()).state.store.keyCount;
+    const restoredKeys = async (target = {}) => (await archive.restore(target)).state.store.keyCount;
 
-    assert.equal(await restoredKeys(), 2 + laterCount);
-    assert.ok(archive.warnings.pop()?.includes(`object ${other} and object`));
+    assert.ok((await refused()).message.includes(`object ${other} and object`));
     await assert.rejects(archive.verify(), /checkpoint and object .* belong to different histories/);
 
     assert.equal(await idle(), 3);
     assert.equal(await restoredKeys(), 2 + laterCount);
     assert.deepEqual([archive.warnings, member.backupStatus()!.error], [[], undefined]);
+
+    assert.equal(await restoredKeys({ toIndex: point.index }), 2);
+    assert.ok(archive.warnings.pop()?.includes(`object ${other} and object`));
+  });
+}
+
+test("retention keeps the snapshot before a disputed one", async () => {
+  const { archive, timeline, write, uploadOtherSnapshot } = await fixture();
+  await uploadOtherSnapshot(await write(2));
+
+  const window = { nowMs: 1e15, retentionMs: 1, snapshotIntervalMs: 1, knownForMs: () => 1e9, failedCheckpoints: [] };
+  await pruneTimeline(timeline, window);
+  assert.equal(archive.names(".checkpoint").length, 2);
+});
+
+for (const aheadBy of [0, 5]) {
+  test(`a last uploader whose segments never arrived leaves the split open (heartbeat ${aheadBy} ahead)`, async () => {
+    const { host, archive, timeline, write, repeat, uploadOtherSnapshot, refused } = await fixture();
+    const own = await write(2);
+    const heartbeats = new HeartbeatWatcher(timeline, host.clock);
+    await heartbeats.poll();
+
+    const applied = { index: own.index + aheadBy, fingerprint: "98" };
+    const complete = { index: own.index - 2, timeMs: own.timeMs };
+    await heartbeats.write({ ...heartbeats.newest!, applied, complete });
+    if (aheadBy > 0) {
+      await repeat({ first: own.index - 1, last: own.index - 1, split: own.index - 1 });
+      await uploadOtherSnapshot({ ...own, index: own.index + 1 });
+    }
+
+    assert.deepEqual((await refused()).indexes, [complete.index]);
+    await assert.rejects(archive.verify(), /different histories/);
   });
 }
 
@@ -239,12 +273,12 @@ test("equal and damaged overlaps do not fail a restore or verify", async () => {
   assert.deepEqual(archive.warnings, []);
 });
 
-test("a restore of a timeline without overlaps downloads each segment once", async () => {
+test("a restore of a timeline without overlaps downloads each segment once, apart from those at the heartbeat", async () => {
   const { archive, write } = await fixture();
   await write(3);
   archive.operations = [];
   await archive.restore();
-  assert.equal(archive.operations.filter((kind) => kind === "get").length, archive.names(".segment").length);
+  assert.ok(archive.operations.filter((kind) => kind === "get").length <= archive.names(".segment").length + 2);
 });
 
 test("verify reports a split although the replay follows the cluster's own segments", async () => {

@@ -360,11 +360,3 @@ test("a new replica does not load the other side's checkpoint", async () => {
   await sites.startReplica();
   await sites.until(() => sites.replicas.every(({ store }) => store.keyCount === 1));
 });
-
-test("a replica with the other side's entries loads a later checkpoint once the primary has passed its index", async () => {
-  const { sites, primary, record } = await followOtherSide(2);
-  for (const key of ["a", "b", "c"]) await sites.propose(primary, put(key));
-
-  await sites.agree(primary);
-  await sites.until(() => record().problem === "");
-});

@@ -38,6 +38,13 @@ export async function findTimelines(store: ObjectStore): Promise<TimelineOvervie
   return found.sort((a, b) => startOf(a.timeline) - startOf(b.timeline) || a.end.timeMs - b.end.timeMs);
 }
 
+/** Returns a text that changes when a cluster or a timeline of this one's cluster is added or deleted. It costs two listings. */
+export async function summarizeFolders({ store, path }: Timeline): Promise<string> {
+  const clusters = await store.folders("");
+  const timelines = await store.folders(`${path.split("/")[0]}/`);
+  return [...clusters, ...timelines].join();
+}
+
 async function overviewOf(timeline: Timeline): Promise<TimelineOverview | undefined> {
   // Read the heartbeat first, so that the listings include everything that it reports as complete.
   const heartbeat = await newestHeartbeat(timeline);

@@ -1,13 +1,14 @@
 /**
- * Decides whether a state may come from the other side of a split cluster. A checkpoint or a replica is identified by its last entry.
- * That entry is *disputed* if a segment has another one at its index, or if the archive has two histories between the newest
- * heartbeat and that index, so that the last uploader has not confirmed either.
+ * Decides whether a state may come from the other side of a split cluster. The timeline belongs to the writer of its newest heartbeat,
+ * and is *settled* as far as that writer's segments reach. Beyond that, any disagreement between objects leaves both histories open.
+ *
+ * A checkpoint or a replica is *disputed* if a segment has another entry than its last one, or if it lies beyond such a disagreement.
  */
 
-import { ArchiveDivergenceError } from "./archive-error.ts";
+import { ArchiveDivergenceError, isArchiveDamage } from "./archive-error.ts";
 import type { Heartbeat } from "./heartbeat.ts";
 import type { CheckpointInfo, SegmentInfo } from "./object-names.ts";
-import { describeConflict, findConflict, intactSegmentsOf, overlapsOf } from "./overlaps.ts";
+import { type Doubt, findConflict, intactSegmentsOf, type Overlap, overlapsOf, type ReplayRange } from "./overlaps.ts";
 import { fingerprintAt } from "./segment.ts";
 import type { ReadPosition, Timeline } from "./timeline.ts";
 
@@ -17,77 +18,126 @@ export interface LastEntry extends ReadPosition {
   readonly owner: string;
 }
 
-/** A timeline and its newest heartbeat. */
-interface Source {
+/** A timeline and its newest heartbeat. Without a heartbeat, the whole timeline counts as settled. */
+export interface TimelineHead {
   readonly timeline: Timeline;
-  /** The uploader leaves this out, because it knows its own history. */
   readonly heartbeat: Heartbeat | undefined;
 }
 
-/** The objects with which an entry is compared. */
-export interface Evidence extends Source {
-  /** The segments that end at the entry's index or the heartbeat's, whichever is lower, or later; in listing order. */
+/** A listing of the objects with which a state is compared. */
+export interface Evidence extends TimelineHead {
   readonly segments: readonly SegmentInfo[];
+  readonly overlaps: readonly Overlap[];
 }
 
-/** Lists the evidence for entries from `index` on. It downloads nothing. */
-export async function listEvidence({ timeline, heartbeat }: Source, index: number): Promise<Evidence> {
-  const segments = await timeline.listSegments(Math.min(index, heartbeat?.applied.index || index));
-  return { timeline, heartbeat, segments };
+/** Whether the segments that hold or continue an index have a given entry there. Segments that cannot be read do not count. */
+export interface Comparison {
+  /** Whether one of them has that entry. */
+  readonly isArchived: boolean;
+  /** A message that names one with another entry, if there is any. */
+  readonly contradiction: string | undefined;
 }
 
-/** Returns an error that names the disagreeing objects if `entry` is disputed. Segments that cannot be read dispute nothing. */
-export async function findDispute(evidence: Evidence, entry: LastEntry): Promise<ArchiveDivergenceError | undefined> {
-  const reason = (await contradictionOf(evidence, entry)) ?? (await unconfirmedSplitBefore(evidence, entry));
-  return reason === undefined ? undefined : new ArchiveDivergenceError(reason);
+/** Lists the evidence for states from `index` on. It downloads nothing. */
+export async function listEvidence({ timeline, heartbeat }: TimelineHead, index: number): Promise<Evidence> {
+  const segments = await timeline.listSegments(Math.min(index, completeIndexOf(heartbeat)));
+  return { timeline, heartbeat, segments, overlaps: overlapsOf(segments) };
+}
+
+/** Returns the earliest reason why the result of replaying `range` may have the other side's changes, if there is one. */
+export async function findDoubt(evidence: Evidence, range: ReplayRange): Promise<Doubt | undefined> {
+  const { afterIndex, throughIndex = Number.POSITIVE_INFINITY } = range;
+  const doubt =
+    (await findConflict(evidence.overlaps, range, intactSegmentsOf(evidence.timeline))) ??
+    (await findUnsettledSplit(evidence, throughIndex));
+  return doubt && { ...doubt, safeIndex: Math.max(afterIndex, doubt.safeIndex) };
+}
+
+/** Returns a message that names the disagreeing objects if the state with this last entry is disputed. */
+export async function findDispute(evidence: Evidence, entry: LastEntry): Promise<string | undefined> {
+  const { contradiction } = await compareWithSegments(evidence, entry);
+  if (contradiction !== undefined) return contradiction;
+
+  const doubt = await findUnsettledSplit(evidence, entry.index);
+  return doubt && `${doubt.reason}, and ${entry.owner} may belong to either`;
 }
 
 /**
  * Throws an `ArchiveDivergenceError` if a checkpoint is disputed, and rejects if its manifest cannot be read. Lists the segments
  * unless `source` has them.
  */
-export async function checkUndisputed(checkpoint: CheckpointInfo, source: Source | Evidence): Promise<void> {
-  const { name, index } = checkpoint;
+export async function checkUndisputed(checkpoint: CheckpointInfo, source: TimelineHead | Evidence): Promise<void> {
   // Every history begins with the empty store.
-  if (index === 0) return;
+  if (checkpoint.index === 0) return;
 
-  const { fingerprint } = await source.timeline.manifest(checkpoint);
-  const evidence = "segments" in source ? source : await listEvidence(source, index);
-  const dispute = await findDispute(evidence, { owner: `object ${name}`, index, fingerprint });
-  if (dispute !== undefined) throw dispute;
+  const entry = await lastEntryOf(source.timeline, checkpoint);
+  const evidence = "segments" in source ? source : await listEvidence(source, checkpoint.index);
+  const dispute = await findDispute(evidence, entry);
+  if (dispute !== undefined) throw new ArchiveDivergenceError(dispute);
 }
 
-/** Describes the first segment that holds or continues another entry at the index of `entry`, if there is one. */
-async function contradictionOf({ timeline, segments }: Evidence, entry: LastEntry): Promise<string | undefined> {
-  const { owner, index, fingerprint } = entry;
-  if (!fingerprint) return undefined;
-
+/** Downloads those of `segments` that hold or continue the index of `entry`, and compares them with it. */
+export async function compareWithSegments(
+  { timeline, segments }: Pick<Evidence, "timeline" | "segments">,
+  { owner, index, fingerprint }: LastEntry,
+): Promise<Comparison> {
   const read = intactSegmentsOf(timeline);
-  for (const segment of segments.filter((one) => one.firstIndex - 1 <= index && index <= one.index)) {
+  const related = fingerprint ? segments.filter((one) => one.firstIndex - 1 <= index && index <= one.index) : [];
+
+  let isArchived = false;
+  let contradiction: string | undefined;
+  for (const segment of related) {
     const content = await read(segment);
     const archived = content && fingerprintAt(content, index);
-    if (archived !== undefined && archived !== fingerprint)
-      return `${owner} and object ${segment.name} belong to different histories`;
+    if (archived === fingerprint) isArchived = true;
+    else if (archived !== undefined)
+      contradiction ??= `${owner} and object ${segment.name} belong to different histories`;
   }
 
+  return { isArchived, contradiction };
+}
+
+/** Returns a disagreement beyond the settled part of the timeline that puts the state at `index` in doubt, if there is one. */
+async function findUnsettledSplit(evidence: Evidence, index: number): Promise<Doubt | undefined> {
+  const { timeline, heartbeat, overlaps } = evidence;
+  const completeIndex = completeIndexOf(heartbeat);
+  if (heartbeat === undefined || index <= completeIndex) return undefined;
+
+  const uploader = await compareWithSegments(evidence, { owner: "the newest heartbeat", ...heartbeat.applied });
+  const settledIndex = uploader.isArchived ? heartbeat.applied.index : completeIndex;
+  if (index <= settledIndex) return undefined;
+
+  // Two segments show where the histories part. Those that end at the settled index count, because either may be continued.
+  const conflict = await findConflict(overlaps, { afterIndex: settledIndex - 1 }, intactSegmentsOf(timeline));
+  if (conflict !== undefined) {
+    const safeIndex = Math.max(settledIndex, conflict.safeIndex);
+    return index <= safeIndex ? undefined : { ...conflict, safeIndex };
+  }
+
+  const reason = uploader.contradiction ?? (await contradictedCheckpoint(evidence, settledIndex));
+  return reason === undefined ? undefined : { reason, safeIndex: settledIndex };
+}
+
+/** Describes the first checkpoint after `afterIndex` that a segment contradicts, if there is one. */
+async function contradictedCheckpoint(evidence: Evidence, afterIndex: number): Promise<string | undefined> {
+  const { timeline } = evidence;
+  for (const checkpoint of (await timeline.checkpoints()).filter(({ index }) => index > afterIndex)) {
+    try {
+      const { contradiction } = await compareWithSegments(evidence, await lastEntryOf(timeline, checkpoint));
+      if (contradiction !== undefined) return contradiction;
+    } catch (error) {
+      if (!isArchiveDamage(error)) throw error;
+    }
+  }
   return undefined;
 }
 
-/** Describes a split between the newest heartbeat and `entry`, if there is one. */
-async function unconfirmedSplitBefore(evidence: Evidence, entry: LastEntry): Promise<string | undefined> {
-  const { timeline, heartbeat, segments } = evidence;
-  const { index = 0, fingerprint } = heartbeat?.applied ?? {};
-  if (index === 0 || index > entry.index) return undefined;
+async function lastEntryOf(timeline: Timeline, checkpoint: CheckpointInfo): Promise<LastEntry> {
+  const { fingerprint } = await timeline.manifest(checkpoint);
+  return { owner: `object ${checkpoint.name}`, index: checkpoint.index, fingerprint };
+}
 
-  if (index === entry.index && fingerprint && entry.fingerprint) {
-    const isConfirmed = fingerprint === entry.fingerprint;
-    return isConfirmed ? undefined : `${entry.owner} and the newest heartbeat belong to different histories`;
-  }
-
-  const range = { afterIndex: index, throughIndex: entry.index };
-  const conflict = await findConflict(overlapsOf(segments), range, intactSegmentsOf(timeline));
-  const split = conflict
-    ? describeConflict(conflict)
-    : await contradictionOf(evidence, { owner: "the newest heartbeat", index, fingerprint });
-  return split && `${split}, and ${entry.owner} may belong to either`;
+/** Returns the index up to which the heartbeat's writer has archived its entries; infinity if no uploader has written one. */
+function completeIndexOf(heartbeat: Heartbeat | undefined): number {
+  return heartbeat?.keyId === undefined ? Number.POSITIVE_INFINITY : heartbeat.complete.index;
 }

@@ -19,14 +19,28 @@ export {
   type TimelineParent,
   writeCheckpoint,
 } from "./checkpoint.ts";
-export { chooseTimeline, doubtsAbout, findTimelines, listTimelines, newTimelineId } from "./choose-timeline.ts";
-export { checkUndisputed, type Evidence, findDispute, listEvidence } from "./disputes.ts";
+export {
+  chooseTimeline,
+  doubtsAbout,
+  findTimelines,
+  listTimelines,
+  newTimelineId,
+  summarizeFolders,
+} from "./choose-timeline.ts";
+export {
+  checkUndisputed,
+  compareWithSegments,
+  type Evidence,
+  findDispute,
+  findDoubt,
+  listEvidence,
+  type TimelineHead,
+} from "./disputes.ts";
 export {
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
   isHeartbeatName,
-  newestHeartbeat,
   pruneHeartbeats,
   quietIntervals,
   type TimelineHeader,
@@ -46,11 +60,9 @@ export {
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
 export {
-  type Conflict,
-  describeConflict,
+  type Doubt,
   findConflict,
   intactSegmentsOf,
-  listOverlaps,
   type Overlap,
   overlapsOf,
 } from "./overlaps.ts";

@@ -18,10 +18,11 @@ export interface ReplayRange {
   readonly throughIndex?: number | undefined;
 }
 
-/** Two segments of different histories. */
-export interface Conflict {
-  readonly overlap: Overlap;
-  /** The last index that a replay reaches without choosing between the two. It is never below that of the replay's checkpoint. */
+/** A disagreement between objects of different histories. */
+export interface Doubt {
+  /** A message that names the objects. */
+  readonly reason: string;
+  /** The last index that a replay reaches without choosing between them. It is never below that of the replay's checkpoint. */
   readonly safeIndex: number;
 }
 
@@ -36,11 +37,6 @@ export function overlapsOf(segments: readonly SegmentInfo[]): Overlap[] {
       overlaps.push([segments[before]!, right]);
   }
   return overlaps;
-}
-
-/** Returns the overlaps among the segments that end at `afterIndex` or later. It downloads nothing. */
-export async function listOverlaps(timeline: Timeline, afterIndex: number): Promise<Overlap[]> {
-  return overlapsOf(await timeline.listSegments(afterIndex));
 }
 
 /** Returns a reader that leaves out damaged and deleted segments, as a replay does. */
@@ -61,26 +57,23 @@ export async function findConflict(
   overlaps: readonly Overlap[],
   { afterIndex, throughIndex = Number.POSITIVE_INFINITY }: ReplayRange,
   read: SegmentReader,
-): Promise<Conflict | undefined> {
-  let conflict: Conflict | undefined;
+): Promise<Doubt | undefined> {
+  let conflict: Doubt | undefined;
   let cached: { readonly segment: SegmentInfo; readonly content: Segment | undefined } | undefined;
-  for (const overlap of overlaps) {
-    const [left, right] = overlap;
+  for (const [left, right] of overlaps) {
     const limit = conflict?.safeIndex ?? throughIndex;
     if (left.index < afterIndex || right.index <= afterIndex) continue;
     if (Math.max(left.firstIndex, right.firstIndex, afterIndex + 1) > limit) continue;
 
     if (cached?.segment !== right) cached = { segment: right, content: await read(right) };
     const index = cached.content && firstDifference(await read(left), cached.content);
-    if (index !== undefined && index <= limit) conflict = { overlap, safeIndex: Math.max(afterIndex, index - 1) };
+    if (index === undefined || index > limit) continue;
+
+    const reason = `objects ${left.name} and ${right.name} belong to different histories`;
+    conflict = { reason, safeIndex: Math.max(afterIndex, index - 1) };
   }
 
   return conflict;
-}
-
-/** Returns a message that names both objects of a conflict. */
-export function describeConflict({ overlap: [left, right] }: Conflict): string {
-  return `objects ${left.name} and ${right.name} belong to different histories`;
 }
 
 function firstDifference(left: Segment | undefined, right: Segment): number | undefined {

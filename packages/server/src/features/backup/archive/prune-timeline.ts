@@ -1,10 +1,11 @@
 /**
- * Retention. A timeline keeps the newest complete checkpoint from before the retention window and everything after it, so every point
+ * Retention. A timeline keeps the newest usable checkpoint from before the retention window and everything after it, so every point
  * in the window stays restorable, and at least one chain always remains. Manifests are deleted before their parts.
  */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
 import { checkParts } from "./checkpoint.ts";
+import { checkUndisputed } from "./disputes.ts";
 import { currentTimelines, type TimelineOverview } from "./lineage.ts";
 import { listObjects } from "./list-objects.ts";
 import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
@@ -31,7 +32,7 @@ export async function pruneTimeline(timeline: Timeline, pruning: Pruning): Promi
   // List the uploads before the checkpoints: an upload that completes between the two listings must not look abandoned.
   const uploads = await store.folders(`${path}/parts/`);
   const checkpoints = await timeline.checkpoints();
-  const base = await newestComplete(timeline, beforeWindow(checkpoints, pruning));
+  const base = await newestUsable(timeline, beforeWindow(checkpoints, pruning));
   const expired = base === undefined ? [] : checkpoints.slice(0, checkpoints.indexOf(base));
   const kept = checkpoints.slice(expired.length);
   let count = expired.length;
@@ -115,13 +116,15 @@ export async function deleteTimeline({ store, path }: Timeline): Promise<number>
   return count;
 }
 
-async function newestComplete(
+/** Returns the newest checkpoint that is complete and undisputed. The oldest is not compared, because nothing is deleted for it. */
+async function newestUsable(
   timeline: Timeline,
   checkpoints: readonly CheckpointInfo[],
 ): Promise<CheckpointInfo | undefined> {
   for (const checkpoint of checkpoints.toReversed()) {
     try {
       await checkParts(timeline.store, { ...checkpoint, ...(await timeline.manifest(checkpoint)) });
+      if (checkpoint !== checkpoints[0]) await checkUndisputed(checkpoint, { timeline, heartbeat: undefined });
       return checkpoint;
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;
