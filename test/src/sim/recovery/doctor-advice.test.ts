@@ -37,3 +37,14 @@ test("doctor says that a member is cut off from the leader, instead of blaming t
   await site.pass(10_000);
   assert.match((await new Terminal(site.world).etcdctlAt([follower], ["doctor"])).output, /cut off from a leader/);
 });
+
+test("doctor exits with 2 on a member that is cut off, even if the checks that explain why are skipped", async () => {
+  const { site, follower } = await RecoverySite.start();
+  site.isolate(follower);
+  await site.pass(10_000);
+
+  const words = ["doctor", "--skip=quorum,members,witness,endpoints", "--allow-unchecked"];
+  const { code, output } = await new Terminal(site.world).etcdctlAt([follower], words);
+  assert.match(output, /^CRITICAL: The cluster is unavailable/);
+  assert.equal(code, 2);
+});

@@ -33,7 +33,12 @@ The exit code is 0 if the cluster is healthy, 1 for warnings, 2 for a critical p
 checks could not run, as on Go etcd. The security check changes the exit code only with --require-security.`,
   group: helpTitles.cluster,
   flags: [
-    { name: "skip", kind: "stringSlice", preset: "", usage: "checks to leave out" },
+    {
+      name: "skip",
+      kind: "stringSlice",
+      preset: "",
+      usage: "checks to leave out; a cluster that is split or commits no write is reported in any case",
+    },
     switchFlag("allow-unchecked", "exit with 0 instead of 3 if no problem was found but some checks could not run"),
     switchFlag(
       "require-security",

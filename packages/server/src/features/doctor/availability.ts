@@ -72,6 +72,7 @@ export function isCut(one: Member, other: Member): boolean {
   return lacks(one, other) || lacks(other, one);
 }
 
-function refusesRequests({ report }: Member): boolean {
+/** Returns whether a member reports a problem because of which it rejects requests. */
+export function refusesRequests({ report }: Member): boolean {
   return report?.problems.some(({ isCritical }) => isCritical) === true;
 }

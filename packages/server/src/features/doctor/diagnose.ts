@@ -2,7 +2,7 @@
  * Turns the facts about a cluster into a diagnosis, with pure functions that `etcdctl doctor`, the dashboard and the simulation share.
  *
  * Invariant: `ok` means that an entry committed through every endpoint, and that entries still commit after any `failuresTolerated`
- * members have failed.
+ * members have failed. With skipped checks, it still means that an entry committed through at least one endpoint.
  */
 import { formatId } from "../../state/membership/index.ts";
 import { type Access, type Destination, plainAccess, renderStep } from "./advice.ts";
@@ -35,6 +35,7 @@ import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-chec
 
 /** The operator's options for a diagnosis. */
 export interface DiagnosisOptions {
+  /** The checks to leave out. A split cluster, and a cluster that commits no write, are reported in any case. */
   readonly skipped?: readonly string[];
   /** How long before its expiry a certificate is reported. */
   readonly certificateWarningMs?: number;
@@ -81,7 +82,7 @@ export function diagnoseEndpoints(results: readonly EndpointResult[], options: D
 
   const view = viewOf(results);
   const diagnosis = diagnoseView(view, options);
-  if (view.commits !== undefined || options.skipped?.includes("quorum")) return diagnosis;
+  if (view.commits !== undefined) return diagnosis;
 
   const unchecked = [{ check: "quorum", members: view.members.map(nameOf) } as const, ...diagnosis.unchecked];
   return { ...diagnosis, unchecked, status: diagnosis.status === "ok" ? "unknown" : diagnosis.status };
@@ -131,7 +132,7 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
   const counts = ({ check }: { readonly check: CheckName }) =>
     check !== "security" || options.requiresSecurity === true;
 
-  const faults = faultsOf(view, options).filter(isWanted);
+  const faults = faultsOf(view, options).filter((fault) => isWanted(fault) || fault.stopsWrites);
   const advisories = faults.filter((fault) => !counts(fault)).map(({ message }) => message);
   const findings = faults
     .filter(counts)
@@ -156,7 +157,7 @@ function diagnoseView(view: ClusterView, options: DiagnosisOptions): Diagnosis {
 }
 
 function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
-  const { certificateWarningMs = certificateWarningMsDefault, access = plainAccess } = options;
+  const { skipped = [], certificateWarningMs = certificateWarningMsDefault, access = plainAccess } = options;
 
   return [
     ...checkQuorum(view, access),
@@ -164,8 +165,8 @@ function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
     ...checkVoters(view),
     ...checkConnections(view),
     ...checkProblems(view),
-    ...checkEndpoints(view),
-    ...checkLearners(view),
+    ...checkEndpoints(view, skipped),
+    ...checkLearners(view, skipped),
     ...checkJoining(view),
     ...checkWitness(view),
     ...checkAlarms(view),
@@ -179,9 +180,9 @@ function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
   ];
 }
 
-function findingOf({ steps, ...fault }: Fault, destination: Destination): Finding {
+function findingOf({ check, severity, message, steps }: Fault, destination: Destination): Finding {
   const advice = steps.map((step) => renderStep(step, destination));
-  return { ...fault, advice, commands: advice.map(({ command }) => command) };
+  return { check, severity, message, advice, commands: advice.map(({ command }) => command) };
 }
 
 /** Returns the endpoints for the recommended commands: the operator's working endpoints, or else the voters' advertised client URLs. */

@@ -2,7 +2,7 @@
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, type Step } from "./advice.ts";
 import type { ClusterView, EndpointResult } from "./cluster-view.ts";
-import { type Fault, nameOf, type Reporting, reporting } from "./finding.ts";
+import { type CheckName, type Fault, nameOf, type Reporting, reporting } from "./finding.ts";
 
 /**
  * Returns the evidence that the endpoints lead to more than one history, if there is any. A leader change or a restart during the
@@ -36,11 +36,14 @@ export function findSplit(results: readonly EndpointResult[]): Fault | undefined
   };
 }
 
-/** Finds the endpoints through which a client cannot write, unless a finding about a member already explains the failure. */
-export function* checkEndpoints(view: ClusterView): Iterable<Fault> {
+/** Finds the endpoints through which a client cannot write, unless a check that is not `skipped` explains the failure. */
+export function* checkEndpoints(view: ClusterView, skipped: readonly string[]): Iterable<Fault> {
   for (const result of view.results) {
+    const explaining = checkThatExplains(result, view);
+    if (explaining !== undefined && !skipped.includes(explaining)) continue;
+
     const trouble = troubleAt(result, view);
-    if (trouble === undefined || result.waiting !== undefined) continue;
+    if (trouble === undefined) continue;
 
     const { endpoint } = result;
     const steps = [{ ...inspect("endpoint health"), endpoints: [endpoint] }];
@@ -56,10 +59,27 @@ export function workingResults({ results, members }: ClusterView): EndpointResul
   });
 }
 
-function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, view: ClusterView): string | undefined {
+/** Returns the check that reports the server behind an endpoint as down or waiting, if there is one. */
+function checkThatExplains({ endpoint, error, waiting }: EndpointResult, view: ClusterView): CheckName | undefined {
+  if (waiting !== undefined) return "members";
+
+  const owner = ownerOf(endpoint, view);
+  if (error === undefined || owner === undefined || owner.error === "") return undefined;
+  return owner.isLearner ? "learners" : "members";
+}
+
+function ownerOf(endpoint: string, { members }: ClusterView) {
+  return members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(addressOf(endpoint)));
+}
+
+function troubleAt(result: EndpointResult, view: ClusterView): string | undefined {
+  const { endpoint, error, waiting, memberId, examination } = result;
+  if (waiting !== undefined) return "leads to a server that waits for an operator. The members check reports why";
+
   if (error !== undefined) {
-    const owner = view.members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(addressOf(endpoint)));
-    if (owner !== undefined && owner.error !== "") return undefined;
+    const owner = ownerOf(endpoint, view);
+    if (owner !== undefined && owner.error !== "")
+      return `does not respond (${error}), and its member ${nameOf(owner)} is unreachable`;
 
     const remedy = "Check the firewall, --listen-client-urls and the certificates";
     if (owner !== undefined) return `does not respond (${error}), although ${nameOf(owner)} runs. ${remedy}`;
@@ -74,6 +94,7 @@ function troubleAt({ endpoint, error, memberId, examination }: EndpointResult, v
   if (memberId !== undefined && !view.members.some(({ id }) => id === memberId))
     return `leads to ${formatId(memberId)}, which is not a member of the cluster and may have other data. Keep clients away from it`;
 
+  // If no endpoint commits, the quorum check reports that, even if it is skipped.
   const failure = examination?.commit?.error;
   return failure && view.commits ? `does not commit writes (${failure})` : undefined;
 }

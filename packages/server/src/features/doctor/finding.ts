@@ -45,6 +45,8 @@ export interface Finding {
 /** A finding as a check returns it, before its steps are turned into commands. */
 export interface Fault extends Pick<Finding, "check" | "severity" | "message"> {
   readonly steps: readonly Step[];
+  /** Whether no client's write commits because of it. It is then reported even if its check is skipped. */
+  readonly stopsWrites?: boolean;
 }
 
 /** A member's line in a diagnosis. Values that it did not report are empty. */

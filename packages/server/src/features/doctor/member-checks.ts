@@ -2,7 +2,7 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
-import { availabilityOf, isCut, troubleOf } from "./availability.ts";
+import { availabilityOf, isCut, refusesRequests, troubleOf } from "./availability.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { addressOf } from "./endpoint-checks.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
@@ -54,8 +54,12 @@ export function* checkConnections({ members }: ClusterView): Iterable<Fault> {
 
 /** Yields a finding for each problem that a member reports about itself. */
 export function* checkProblems({ members }: ClusterView): Iterable<Fault> {
+  const runningVoters = members.filter(({ error, isLearner }) => error === "" && !isLearner);
+  const allRefuse = runningVoters.every(refusesRequests);
+
   for (const member of reporting(members))
-    for (const problem of member.report.problems) yield faultOf(problem, nameOf(member));
+    for (const problem of member.report.problems)
+      yield { ...faultOf(problem, nameOf(member)), stopsWrites: allRefuse && problem.isCritical };
 }
 
 /** Finds the servers that wait for an operator, whether a peer or an endpoint has seen them. */
@@ -86,7 +90,13 @@ function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name
 }
 
 /** Finds learners that are unreachable or lagging, and learners that have caught up but have not been promoted. */
-export function* checkLearners(view: ClusterView): Iterable<Fault> {
+export function* checkLearners(view: ClusterView, skipped: readonly string[]): Iterable<Fault> {
+  // A learner that waits for an operator is normally a finding of the members check.
+  if (skipped.includes("members")) {
+    const members = view.members.filter(({ isLearner }) => isLearner);
+    for (const fault of checkWaiting({ members, results: [] })) yield { ...fault, check: "learners" };
+  }
+
   // Report nothing without a quorum: no learner can then be up to date, and none can be promoted or removed.
   const { hasQuorum, voters } = availabilityOf(view);
   if (!hasQuorum) return;

@@ -7,7 +7,7 @@ import { availabilityOf, witnessOf } from "./availability.ts";
 import { type ClusterView, endpointsOf, givenEndpointOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
 
-const critical = { check: "quorum", severity: "critical" } as const;
+const critical = { check: "quorum", severity: "critical", stopsWrites: true } as const;
 const fencedRisk =
   "A quorum recovery has fenced the witness, so a recovered cluster may have writes that this one lacks. " +
   "Choose between the two histories (docs/disaster-recovery.md)";

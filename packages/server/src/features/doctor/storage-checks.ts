@@ -37,7 +37,8 @@ export function* checkAlarms(view: ClusterView): Iterable<Fault> {
     const steps = isFull ? reclaimSteps(view) : [inspect("endpoint hashkv --cluster")];
 
     const message = `The ${name} alarm is active${raised.length > 0 ? ` for ${namesOf(raised)}` : ""}, so writes are rejected. ${remedy}`;
-    yield { check: "alarms", severity: "critical", message, steps: [...steps, disarm] };
+    // Deletions still commit under NOSPACE.
+    yield { check: "alarms", severity: "critical", message, steps: [...steps, disarm], stopsWrites: !isFull };
   }
 }
 
