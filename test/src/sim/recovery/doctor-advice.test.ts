@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { MemoryWitnessStore } from "@etcd-ts/server/testing";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { keepData, partitionedSites } from "./witness-site.ts";
+import { allWait, keepData, partitionedSites } from "./witness-site.ts";
 
 test("during a pause, doctor names its cause beside the split, and saves the side that is not among its endpoints", async (t) => {
   const { site, leader, survivor, majority } = await partitionedSites();
@@ -46,5 +46,16 @@ test("doctor exits with 2 on a member that is cut off, even if the checks that e
   const words = ["doctor", "--skip=quorum,members,witness,endpoints", "--allow-unchecked"];
   const { code, output } = await new Terminal(site.world).etcdctlAt([follower], words);
   assert.match(output, /^CRITICAL: The cluster is unavailable/);
+  assert.equal(code, 2);
+});
+
+test("doctor is critical if a recovered member serves, while members that cannot reach it wait with another history", async () => {
+  const { site, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+
+  const { code, output } = await new Terminal(site.world).etcdctlAt(site.world.machines, ["doctor"]);
+  assert.match(output, /^CRITICAL: The cluster tolerates 0 failures/);
   assert.equal(code, 2);
 });

@@ -214,6 +214,16 @@ test("the status is critical if a server that waits for an operator may have wri
   assert.deepEqual(["its writes", ""].map(statusOf), ["critical", "warning"]);
 });
 
+test("a server that waits with another history is critical, even if its command loses nothing", () => {
+  const severityOf = (code: string) => {
+    const waiting = waitingProblem({ code, reason: "r", command: "etcdutl recover-quorum --dry-run", loses: "" });
+    return examine(member(1), member(2), { ...unreachable(3), waiting }).status;
+  };
+
+  for (const code of ["generation", "fenced", "abandoned", "diverged"]) assert.equal(severityOf(code), "critical");
+  for (const code of ["removed", "copy", "reverted"]) assert.equal(severityOf(code), "warning");
+});
+
 test("a member's own report is preferred to a copy that was relayed by a member of an earlier release", () => {
   const own = [member(1), member(2), member(3, { version: "3.7.1", ownVersion: "1.2.0" })];
   assert.equal(diagnoseEndpoints([resultAt(1, healthy), resultAt(3, own)]).members[2]!.ownVersion, "1.2.0");

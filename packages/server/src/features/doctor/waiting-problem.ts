@@ -2,6 +2,9 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 
+/** The causes of a wait in which the member may have acknowledged writes that the serving cluster lacks. */
+const otherHistoryCodes: readonly string[] = ["generation", "fenced", "abandoned", "diverged"];
+
 /** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
 export const strandedProblem: doctorpb.Problem = {
   message:
@@ -14,12 +17,12 @@ export const strandedProblem: doctorpb.Problem = {
 
 /**
  * Converts a `WaitingReport` to a doctor's `Problem`; undefined if the value is not a valid report. The problem is critical if the
- * command that ends the wait loses data.
+ * member may have writes that its cluster lacks, even while it suggests a command that loses nothing.
  */
 export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   const report = decodeWaitingReport(value);
   if (report === undefined) return undefined;
 
-  const { reason, command, loses } = report;
-  return { message: reason, command, loses, isCritical: loses !== "" };
+  const { code, reason, command, loses } = report;
+  return { message: reason, command, loses, isCritical: loses !== "" || otherHistoryCodes.includes(code) };
 }
