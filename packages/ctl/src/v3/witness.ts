@@ -25,7 +25,7 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
   argumentCount: 1,
   async run(session) {
     const timeoutMs = session.flags.isSet("command-timeout") ? session.timeoutMs : setTimeoutMs;
-    await session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs });
+    const { former } = await session.call(services.Witness.Set, { url: session.args[0]! }, { timeoutMs });
 
     const { shell } = session;
     const endMs = shell.elapsedMs() + settleMs;
@@ -35,7 +35,7 @@ The exit code is 1 if the witness is refused, or is set but a member cannot use 
       status = await session.call(services.Witness.Status, {});
     }
 
-    show(session, status);
+    show(session, status, notesOn(former));
     if (status.problems.length > 0) throw new ExitError(exitCodes.error, "the witness is set, but is not ready");
   },
 };
@@ -58,12 +58,8 @@ const removeCommand: Command<Session> = {
   long: 'Stops using the witness, without deleting its objects. The members still read it until "witness forget". A majority of them must be running.',
   argumentCount: 0,
   async run(session) {
-    const { oldWitnesses } = await session.call(services.Witness.Remove, {});
-    const hints = oldWitnesses.map(
-      ({ folder }) =>
-        `The cluster still watches ${folder} for a quorum recovery on older data. Once none can run: etcdctl witness forget ${folder}\n`,
-    );
-    session.show({ simple: () => ["Witness removed\n", ...hints], json: () => "{}" });
+    const { former } = await session.call(services.Witness.Remove, {});
+    session.show({ simple: () => ["Witness removed\n", ...notesOn(former)], json: () => "{}" });
   },
 };
 
@@ -91,21 +87,43 @@ export const witnessCommand: Command<Session> = {
   commands: [forgetCommand, removeCommand, setCommand, statusCommand],
 };
 
-function show(session: Session, status: witnesspb.WitnessStatusResponse): void {
+/** Returns the lines that say what has become of a witness that was just replaced or removed. */
+function notesOn(former: witnesspb.OldWitness | undefined): string[] {
+  if (former === undefined) return [];
+
+  const { folder, problem } = former;
+  const state =
+    problem === ""
+      ? `The cluster still watches ${folder} for a quorum recovery on older data. Keep that folder: doctor warns if it cannot be read.`
+      : `The former witness ${folder} cannot be read (${problem}). While that lasts, a quorum recovery on older data can start a second cluster unnoticed.`;
+  return [
+    `${state}\n`,
+    `Once no member or disk image from before this change can start, run: etcdctl witness forget ${folder}\n`,
+  ];
+}
+
+/** Prints a status. Only the simple format has the `notes`. */
+function show(session: Session, status: witnesspb.WitnessStatusResponse, notes: readonly string[] = []): void {
   const { state, url, folder, problems, oldWitnesses } = status;
   const lines = [
     ["state", state],
     ["url", url],
     ["folder", folder],
-    ...oldWitnesses.map((old) => ["old witness", `${old.folder} at ${old.url}`]),
+    ...oldWitnesses.map((old) => [
+      "old witness",
+      `${old.folder} at ${old.url}${old.problem && ` (unusable: ${old.problem})`}`,
+    ]),
     ...problems.map((text) => ["problem", text]),
-  ];
+  ].filter(([, value]) => value !== "");
 
   session.show({
-    simple: () => lines.filter(([, value]) => value !== "").map(([title, value]) => `${title}: ${value}\n`),
+    simple: () => [...lines.map(([title, value]) => `${title}: ${value}\n`), ...notes],
     table: () => ({
       titles: ["state", "url", "folder", "problems"],
-      rows: [[state, url, folder, problems.join("; ")], ...oldWitnesses.map((old) => ["old", old.url, old.folder, ""])],
+      rows: [
+        [state, url, folder, problems.join("; ")],
+        ...oldWitnesses.map((old) => ["old", old.url, old.folder, old.problem]),
+      ],
     }),
     json: () => JSON.stringify({ state, url, folder, problems, ...(oldWitnesses.length > 0 && { oldWitnesses }) }),
   });

@@ -116,12 +116,14 @@ export const WitnessStatusResponse: Codec<WitnessStatusResponse> = defineMessage
 export interface OldWitness {
   url: string;
   folder: string;
+  problem: string;
 }
 
 export function createOldWitness(init: Partial<OldWitness> = {}): OldWitness {
   return {
     url: init.url ?? "",
     folder: init.folder ?? "",
+    problem: init.problem ?? "",
   };
 }
 
@@ -129,34 +131,39 @@ export function sizeOldWitness(message: OldWitness): number {
   let size = 0;
   { const v = message.url; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.folder; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.problem; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeOldWitness(message: OldWitness, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.problem; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
   { const v = message.folder; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
   { const v = message.url; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
   return p;
 }
 
-export function readOldWitness(r: Reader, end: number): OldWitness {
-  let url: string = "";
-  let folder: string = "";
+export function readOldWitness(r: Reader, end: number, base?: OldWitness): OldWitness {
+  let url: string = base === undefined ? "" : base.url;
+  let folder: string = base === undefined ? "" : base.folder;
+  let problem: string = base === undefined ? "" : base.problem;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: url = readString(r, end); break;
       case 18: folder = readString(r, end); break;
+      case 26: problem = readString(r, end); break;
       default: skipField(r, tag, { end, type: OldWitness });
     }
   }
-  return { url, folder, };
+  return { url, folder, problem, };
 }
 
 /** Codec of witnesspb.OldWitness. */
 export const OldWitness: Codec<OldWitness> = defineMessage<OldWitness>("witnesspb.OldWitness", [
   { number: 1, protoName: "url", localName: "url", goName: "Url", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "folder", localName: "folder", goName: "Folder", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "problem", localName: "problem", goName: "Problem", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createOldWitness, size: sizeOldWitness, write: writeOldWitness, read: readOldWitness });
 
 /** Message witnesspb.WitnessSetRequest. */
@@ -201,31 +208,42 @@ export const WitnessSetRequest: Codec<WitnessSetRequest> = defineMessage<Witness
 
 /** Message witnesspb.WitnessSetResponse. */
 export interface WitnessSetResponse {
+  former: OldWitness | undefined;
 }
 
-export function createWitnessSetResponse(): WitnessSetResponse {
+export function createWitnessSetResponse(init: Partial<WitnessSetResponse> = {}): WitnessSetResponse {
   return {
+    former: init.former,
   };
 }
 
-export function sizeWitnessSetResponse(_message: WitnessSetResponse): number {
-  return 0;
+export function sizeWitnessSetResponse(message: WitnessSetResponse): number {
+  let size = 0;
+  { const v = message.former; if (v !== undefined) { const n = sizeOldWitness(v); size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
 }
 
-export function writeWitnessSetResponse(_message: WitnessSetResponse, _bytes: Uint8Array, end: number): number {
-  return end;
+export function writeWitnessSetResponse(message: WitnessSetResponse, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.former; if (v !== undefined) { const q = p; p = writeOldWitness(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
 }
 
 export function readWitnessSetResponse(r: Reader, end: number): WitnessSetResponse {
+  let former: OldWitness | undefined = undefined;
   while (r.pos < end) {
     const tag = readTag(r, end);
-    skipField(r, tag, { end, type: WitnessSetResponse });
+    switch (tag) {
+      case 10: former = readOldWitness(r, enter(r, end), former); leave(r); break;
+      default: skipField(r, tag, { end, type: WitnessSetResponse });
+    }
   }
-  return { };
+  return { former, };
 }
 
 /** Codec of witnesspb.WitnessSetResponse. */
 export const WitnessSetResponse: Codec<WitnessSetResponse> = defineMessage<WitnessSetResponse>("witnesspb.WitnessSetResponse", [
+  { number: 1, protoName: "former", localName: "former", goName: "Former", type: "message", repeated: false, packed: false, presence: "implicit", message: () => OldWitness },
 ], { create: createWitnessSetResponse, size: sizeWitnessSetResponse, write: writeWitnessSetResponse, read: readWitnessSetResponse });
 
 /** Message witnesspb.WitnessRemoveRequest. */
@@ -259,42 +277,42 @@ export const WitnessRemoveRequest: Codec<WitnessRemoveRequest> = defineMessage<W
 
 /** Message witnesspb.WitnessRemoveResponse. */
 export interface WitnessRemoveResponse {
-  oldWitnesses: OldWitness[];
+  former: OldWitness | undefined;
 }
 
 export function createWitnessRemoveResponse(init: Partial<WitnessRemoveResponse> = {}): WitnessRemoveResponse {
   return {
-    oldWitnesses: init.oldWitnesses ?? [],
+    former: init.former,
   };
 }
 
 export function sizeWitnessRemoveResponse(message: WitnessRemoveResponse): number {
   let size = 0;
-  for (const v of message.oldWitnesses) { const n = sizeOldWitness(v); size += 1 + sizeOfVarint32(n) + n; }
+  { const v = message.former; if (v !== undefined) { const n = sizeOldWitness(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeWitnessRemoveResponse(message: WitnessRemoveResponse, bytes: Uint8Array, end: number): number {
   let p = end;
-  for (let i = message.oldWitnesses.length - 1; i >= 0; i--) { const v = message.oldWitnesses[i]!; const q = p; p = writeOldWitness(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; }
+  { const v = message.former; if (v !== undefined) { const q = p; p = writeOldWitness(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
   return p;
 }
 
 export function readWitnessRemoveResponse(r: Reader, end: number): WitnessRemoveResponse {
-  const oldWitnesses: OldWitness[] = [];
+  let former: OldWitness | undefined = undefined;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
-      case 10: oldWitnesses.push(readOldWitness(r, enter(r, end))); leave(r); break;
+      case 10: former = readOldWitness(r, enter(r, end), former); leave(r); break;
       default: skipField(r, tag, { end, type: WitnessRemoveResponse });
     }
   }
-  return { oldWitnesses, };
+  return { former, };
 }
 
 /** Codec of witnesspb.WitnessRemoveResponse. */
 export const WitnessRemoveResponse: Codec<WitnessRemoveResponse> = defineMessage<WitnessRemoveResponse>("witnesspb.WitnessRemoveResponse", [
-  { number: 1, protoName: "old_witnesses", localName: "oldWitnesses", goName: "OldWitnesses", type: "message", repeated: true, packed: false, presence: "implicit", message: () => OldWitness },
+  { number: 1, protoName: "former", localName: "former", goName: "Former", type: "message", repeated: false, packed: false, presence: "implicit", message: () => OldWitness },
 ], { create: createWitnessRemoveResponse, size: sizeWitnessRemoveResponse, write: writeWitnessRemoveResponse, read: readWitnessRemoveResponse });
 
 /** Message witnesspb.WitnessForgetRequest. */

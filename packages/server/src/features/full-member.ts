@@ -84,8 +84,8 @@ function createFeatures(member: Member, ports: CreatingPorts): Features {
 
   const backup = ports.backup && new Backup(member, ports.backup, (parent) => replica.isPromotedFrom(parent));
   const autopilot = cluster instanceof MemberCluster ? new Autopilot(member, cluster, ports.peerAuth) : undefined;
-  const witness = new Witness(member, ports.witness);
   const oldWitnesses = new OldWitnesses(member, ports.witness);
+  const witness = new Witness(member, oldWitnesses, ports.witness);
   const repair = new OldWitnessRepair(member);
   const pause = new WritePause(member, { takeovers: ports.takeovers ?? [], oldWitnesses });
   const initialAuth = ports.initialAuth && new InitialAuth(member, ports.initialAuth);

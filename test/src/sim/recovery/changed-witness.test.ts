@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { formatId } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
 import { witnessUrl } from "../operations/shared-storage.ts";
+import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import { allWait, copyOn, keepData, outdatedImage, pair, partitionedSites, problemsAt } from "./witness-site.ts";
 
@@ -73,18 +74,60 @@ test("a recovery on an image from before an orderly witness remove is refused, o
   assert.deepEqual([leader.process?.waiting?.code, follower.process?.waiting?.code], ["fenced", "fenced"]);
 });
 
-test("doctor warns of an unreadable replaced witness only while a voter that has missed the change is away", async () => {
+for (const words of [["set", witnessUrl], ["remove"]]) {
+  test(`after an orderly witness ${words[0]}, doctor warns of a deleted folder until its command is run`, async () => {
+    const { site, leader } = await RecoverySite.start({ hasWitness: true });
+    const terminal = new Terminal(site.world);
+    const folder = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}`;
+    const { output } = await terminal.etcdctlAt([leader], ["witness", ...words]);
+    assert.match(output, new RegExp(`still watches ${folder}.* Keep that folder`));
+    assert.deepEqual((await terminal.doctor()).findings, []);
+
+    site.world.storage.hide(`${folder}/record`);
+    const status = await terminal.etcdctlAt([leader], ["witness", "status"]);
+    assert.match(status.output, new RegExp(`^old witness: ${folder} at \\S+ \\(unusable: .* is missing\\)$`, "m"));
+
+    const [finding] = (await terminal.doctor()).findings;
+    assert.match(finding!.message, /cannot read the old witness/);
+    assert.match(finding!.advice[0]!.loses, /quorum recovery/);
+
+    const [command] = finding!.commands[0]!.split("  #");
+    assert.match(command!, new RegExp(`^etcdctl --endpoints \\S+ witness forget ${folder}$`));
+    await terminal.etcdctl(command!.split(" ").slice(1));
+    assert.deepEqual((await terminal.doctor()).findings, []);
+  });
+
+  test(`witness ${words[0]} says that the former witness cannot be read, and doctor does not repeat that`, async () => {
+    const { site, leader } = await RecoverySite.start({ hasWitness: true });
+    const terminal = new Terminal(site.world);
+    hideWitness(site, leader);
+
+    const { code, output } = await terminal.etcdctlAt([leader], ["witness", ...words]);
+    assert.equal(code, 0);
+    assert.match(output, /former witness \S+ cannot be read \(.* is missing\)/);
+
+    site.stopAll();
+    await site.startAll();
+    assert.equal(await problemsAt(site, leader), "");
+    assert.match((await terminal.etcdctlAt([leader], ["witness", "status"])).output, /old witness: .*unusable/);
+  });
+}
+
+test("doctor warns of an unreadable witness whose change a voter has missed, and offers to forget it once that is back", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
+  const doctor = async () => (await new Terminal(site.world).etcdctlAt([leader], ["doctor"])).output;
+  const command = /--endpoints \S+ witness forget/;
   hideWitness(site, leader);
   site.isolate(follower);
   await site.finish(leader.member!.witness.set(witnessUrl));
   await site.pass(10_000);
   assert.match(await problemsAt(site, leader), /cannot read the old witness.*etcdctl witness forget/);
+  assert.doesNotMatch(await doctor(), command);
 
   site.isolate();
   await site.pass(60_000);
   assert.equal(countOld(follower), 1);
-  assert.equal(await problemsAt(site, leader), "");
+  assert.match(await doctor(), command);
 });
 
 for (const role of ["leader", "follower"] as const) {
@@ -103,11 +146,11 @@ for (const role of ["leader", "follower"] as const) {
 test("a member that is slow to apply witness forget does not bring the old witness back", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
   const { witness } = leader.member!;
-  await site.finish(witness.set(witnessUrl));
+  const former = await site.finish(witness.set(witnessUrl));
   await site.pass(1_000);
 
   follower.volume.hang();
-  await site.finish(witness.forget(witness.oldWitnesses[0]!.folder));
+  await site.finish(witness.forget(former!.folder));
   await site.pass(45_000);
   follower.volume.resume();
   await site.pass(45_000);

@@ -8,7 +8,7 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
-import type { OldWitness } from "../../state/membership/index.ts";
+import type { OldWitness, Retirement } from "../../state/membership/index.ts";
 import {
   type Claim,
   changeUnlessDegraded,
@@ -28,6 +28,8 @@ const checkIntervalMs = 10_000;
 const followUpMs = 1_000;
 /** How long a read may take before the witness counts as unreadable. It is below the timeout of a check by `doctor`. */
 export const slowReadMs = 3_000;
+
+const lossOfForgetting = "the writes of one side, if a quorum recovery on an older disk image starts a second cluster";
 
 /** One member's watch of one old witness. */
 export class OldWitnessWatch {
@@ -62,14 +64,25 @@ export class OldWitnessWatch {
     if (this.#stopCause !== "") return { message: this.#stopCause, command: "", loses: "", isCritical: true };
 
     const { id, url } = this.#witness;
-    const failure = this.#failure;
-    if (this.#needsLeader || (this.#hasClaim && (failure === "" || !this.#mayBeFenced))) return undefined;
+    const { failure } = this;
+    if (this.#needsLeader || (this.#hasClaim && (failure === "" || this.#isKnownUnreadable))) return undefined;
+
+    const forget = `etcdctl witness forget ${folderOf(id)}`;
+    const advice =
+      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. If it is lost for good, make sure that no ` +
+      "member with another history can start, and";
+    if (this.#mayBeForgotten)
+      return { message: `${advice} forget it`, command: forget, loses: lossOfForgetting, isCritical: false };
 
     const removal = this.#member.membership.witness?.id === id ? "etcdctl witness remove, and then " : "";
-    const message =
-      `${this.#risk}${failure && ` (${failure})`}. Make ${url} reachable and writable. If it is lost for good, make sure that no ` +
-      `member with another history can start, and run ${removal}etcdctl witness forget ${folderOf(id)}`;
-    return { message, command: "", loses: "", isCritical: false };
+    return { message: `${advice} run ${removal}${forget}`, command: "", loses: "", isCritical: false };
+  }
+
+  /** Why the witness cannot be used now; empty if it can. */
+  get failure(): string {
+    const nowMs = this.#ports.clock.nowMs();
+    const isSlow = nowMs >= (this.#readingSinceMs ?? nowMs) + slowReadMs;
+    return this.#error || (isSlow ? `no response within ${slowReadMs / 1000} s` : "");
   }
 
   /**
@@ -97,22 +110,25 @@ export class OldWitnessWatch {
     return this.#checking;
   }
 
-  /** Why the witness cannot be used now; empty if it can. */
-  get #failure(): string {
-    const nowMs = this.#ports.clock.nowMs();
-    const isSlow = nowMs >= (this.#readingSinceMs ?? nowMs) + slowReadMs;
-    return this.#error || (isSlow ? `no response within ${slowReadMs / 1000} s` : "");
+  /** The circumstances of the witness's change. Undefined if it is still current, is known to have a fence, or may be the cause of a pause. */
+  get #retirement(): Retirement | undefined {
+    const { membership, writePause } = this.#member;
+    const isReplaced = membership.witness?.id !== this.#witness.id;
+    return isReplaced && writePause === undefined ? this.#witness.retirement : undefined;
   }
 
-  /**
-   * Whether the witness may be the cause of a pause or is known to have a fence, or a voter that may have missed its change is still away. Otherwise it was changed in
-   * an orderly way, and the operator may well have deleted it.
-   */
-  get #mayBeFenced(): boolean {
-    const { memberId, membership, cluster, writePause } = this.#member;
+  /** Whether the witness was already unreadable when an operator changed it with all voters present. That command has reported it. */
+  get #isKnownUnreadable(): boolean {
+    const retirement = this.#retirement;
+    return retirement?.wasUnreadable === true && retirement.absentIds.length === 0;
+  }
+
+  /** Whether only a recovery on an older disk image could still fence the witness: every voter that may have missed its change is back. */
+  get #mayBeForgotten(): boolean {
+    const { memberId, membership, cluster } = this.#member;
     const isBack = (id: bigint) =>
       id === memberId || (membership.member(id) !== undefined && cluster.connectionOf(id).isConnected);
-    return writePause !== undefined || this.#witness.retirement?.absentIds.every(isBack) !== true;
+    return this.#hasClaim && this.#retirement?.absentIds.every(isBack) === true;
   }
 
   /** The consequence of a failed check, for the operator. */

@@ -1,9 +1,9 @@
 /** Runs a member's watch of each witness that a quorum recovery has fenced or may fence (ADR 0033), and reports their problems. */
-import type { doctorpb } from "@etcd-ts/proto";
+import type { doctorpb, witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import type { WitnessOptions } from "../witness/index.ts";
+import { folderOf, type WitnessOptions } from "../witness/index.ts";
 import type { WitnessPorts } from "./consult-witness.ts";
 import { OldWitnessWatch, slowReadMs } from "./old-witness-watch.ts";
 
@@ -34,10 +34,23 @@ export class OldWitnesses implements Service {
 
   /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */
   async problems(): Promise<doctorpb.Problem[]> {
+    await this.#checkAll();
+    return this.#currentWatches().flatMap(({ problem }) => problem ?? []);
+  }
+
+  /** Checks the old witnesses now, and resolves with each one's state on this member, for `etcdctl witness status`. */
+  async status(): Promise<witnesspb.OldWitness[]> {
+    await this.#checkAll();
+
+    return this.#member.membership.oldWitnesses.map((witness) => {
+      const problem = this.#watches.get(witness)?.failure ?? "";
+      return { url: witness.url, folder: folderOf(witness.id), problem };
+    });
+  }
+
+  async #checkAll(): Promise<void> {
     const checks = this.#currentWatches().map((watch) => watch.check());
     if (checks.length > 0) await within(this.#ports.clock, slowReadMs, Promise.all(checks));
-
-    return this.#currentWatches().flatMap(({ problem }) => problem ?? []);
   }
 
   #currentWatches(): OldWitnessWatch[] {

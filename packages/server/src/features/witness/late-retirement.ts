@@ -56,7 +56,11 @@ export class LateRetirement {
     const isRecorded = () => membership.oldWitnesses.some((old) => old.id === id);
     if (isRecorded()) return;
 
-    const retirement = { index: member.appliedIndex, absentIds: await absentVoters(member, inquiryMsMax) };
+    const retirement = {
+      index: member.appliedIndex,
+      absentIds: await absentVoters(member, inquiryMsMax),
+      wasUnreadable: false,
+    };
     const witnesses = [{ id, url, owner: undefined, pending: undefined, retirement }];
 
     for (; !lifetime.isOver && !isRecorded(); await waitMs(ports.clock, options.electionMs)) {

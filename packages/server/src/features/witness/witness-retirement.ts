@@ -4,6 +4,7 @@
  *
  * Invariant: the log has the old witness before it has the change that ends its use.
  */
+import type { witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";
 import { within } from "../../lib/wait.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
@@ -12,7 +13,7 @@ import { fenceText } from "./fence-files.ts";
 import { decodeRecord } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { absentVoters } from "./witness-peers.ts";
-import { WitnessError } from "./witness-place.ts";
+import { folderOf, WitnessError } from "./witness-place.ts";
 
 const replaceRetryMs = 10_000;
 /** The time in which the witness and the voters must respond before a change. It is well below the default timeout of `etcdctl`. */
@@ -49,22 +50,35 @@ export class WitnessRetirement {
   }
 
   /**
-   * Records the current witness as an old one, before an operator replaces or removes it. Rejects if that fails. It asks the witness and
-   * the voters now, because the last known state may be seconds old.
+   * Records the current witness as an old one, before an operator replaces or removes it. Resolves with that witness, if there is one, and
+   * rejects if it cannot be recorded. It asks the witness and the voters now, because the last known state may be seconds old.
    */
-  async beforeChange(): Promise<void> {
+  async beforeChange(): Promise<witnesspb.OldWitness | undefined> {
     const member = this.#member;
     const monitor = this.#parts.monitor();
-    if (monitor === undefined) return;
+    if (monitor === undefined) return undefined;
 
-    const reading = monitor.inspect().then(({ payload }) => isFenced(decodeRecord(payload)));
-    const [hasFence, absentIds] = await Promise.all([
-      within(member.ports.clock, inquiryMsMax, reading).catch(() => undefined),
+    const [{ hasFence, problem }, absentIds] = await Promise.all([
+      this.#read(monitor),
       absentVoters(member, inquiryMsMax),
     ]);
 
-    const isKnownFenced = hasFence === true || monitor.fence !== undefined;
-    await this.#recordAsOld(monitor, isKnownFenced ? undefined : { index: member.appliedIndex, absentIds });
+    const isKnownFenced = hasFence || monitor.fence !== undefined;
+    const retirement = { index: member.appliedIndex, absentIds, wasUnreadable: problem !== "" };
+    await this.#recordAsOld(monitor, isKnownFenced ? undefined : retirement);
+
+    return { url: monitor.setting.url, folder: folderOf(monitor.setting.id), problem };
+  }
+
+  /** Reads whether the witness has a fence. `problem` is empty unless the read fails or times out. */
+  async #read(monitor: WitnessMonitor): Promise<{ hasFence: boolean; problem: string }> {
+    try {
+      const found = await within(this.#member.ports.clock, inquiryMsMax, monitor.inspect());
+      if (found === undefined) return { hasFence: false, problem: `no response within ${inquiryMsMax / 1000} s` };
+      return { hasFence: isFenced(decodeRecord(found.payload)), problem: "" };
+    } catch (error) {
+      return { hasFence: false, problem: (error as Error).message };
+    }
   }
 
   /**

@@ -33,6 +33,12 @@ export interface WitnessOptions {
   readonly url?: string | undefined;
 }
 
+/** The source of the state of the cluster's old witnesses. */
+export interface OldWitnessStatus {
+  /** Checks the old witnesses now, and resolves with each one's state on this member. */
+  status(): Promise<witnesspb.OldWitness[]>;
+}
+
 interface SetOptions {
   /** Whether to set the witness only if the cluster has never had one. */
   readonly onlyFirst: boolean;
@@ -48,6 +54,7 @@ export class Witness implements Service {
   /** The link to Raft; undefined with a journal. */
   readonly #link: WitnessLink | undefined;
   readonly #open: OpenWitnessStore;
+  readonly #oldWitnesses: OldWitnessStatus;
   #monitor: WitnessMonitor | undefined;
   readonly #bootstrap: WitnessBootstrap | undefined;
   readonly #handover: WitnessHandover;
@@ -60,18 +67,19 @@ export class Witness implements Service {
   #isForcing: boolean;
   #isSetting = false;
 
-  constructor(member: Member, { open, url }: WitnessOptions = withoutStores) {
+  constructor(member: Member, oldWitnesses: OldWitnessStatus, { open, url }: WitnessOptions = withoutStores) {
     this.#member = member;
     this.#link = member.cluster.witness;
     this.#open = open;
+    this.#oldWitnesses = oldWitnesses;
     this.#isForcing = member.options.forceNewCluster === true;
     this.#lateRetirement = new LateRetirement(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
-      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), (setting) =>
-        this.#set(setting, { onlyFirst: true }),
-      );
+      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), async (setting) => {
+        await this.#set(setting, { onlyFirst: true });
+      });
     this.#link?.connect(
       async ({ id }, step) => {
         const screened = (await this.#holderGuard?.screen(step)) ?? step;
@@ -85,7 +93,9 @@ export class Witness implements Service {
     this.#fenceGuard = new FenceGuard(member, () => this.#follow());
     this.#retirement = new WitnessRetirement(member, {
       monitor: () => this.#follow(),
-      replace: (replacedId, next) => this.#set(next, { onlyFirst: false, replacedId }),
+      replace: async (replacedId, next) => {
+        await this.#set(next, { onlyFirst: false, replacedId });
+      },
     });
     if (this.#link !== undefined)
       this.#link.admits = (message) => this.#fenceGuard.admits(message) && this.#holderGuard?.admits(message) !== false;
@@ -114,11 +124,6 @@ export class Witness implements Service {
     const link = this.#link;
     if (link === undefined || this.#member.isReadOnly) return false;
     return link.setting !== undefined || (this.#bootstrap !== undefined && !link.wasEverSet);
-  }
-
-  /** The former witnesses that the cluster still watches. */
-  get oldWitnesses(): witnesspb.OldWitness[] {
-    return this.#member.membership.oldWitnesses.map(({ id, url }) => ({ url, folder: folderOf(id) }));
   }
 
   /** Resolves with the reason why `/readyz` must fail, or undefined: see `WitnessReadiness`. */
@@ -186,10 +191,11 @@ export class Witness implements Service {
     const member = this.#member;
     const setting = this.#link?.setting;
     const voters = this.#link === undefined ? [] : member.membership.voters;
-    const reports = await Promise.all(
-      voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) })),
-    );
-    const { oldWitnesses } = this;
+    const [reports, oldWitnesses] = await Promise.all([
+      Promise.all(voters.map(async ({ id, name }) => ({ id, name, report: await this.#reportOf(id) }))),
+      this.#oldWitnesses.status(),
+    ]);
+
     if (setting === undefined) return { ...assessWitness("", reports), url: "", folder: "", oldWitnesses };
     const { state, problems } = assessWitness(formatId(setting.id), reports);
     const isIncapable = member.membership.members.some(({ id }) => {
@@ -201,12 +207,15 @@ export class Witness implements Service {
     return { state, problems, url: setting.url, folder: folderOf(setting.id), oldWitnesses };
   }
 
-  /** Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Rejects with an `EtcdError`. */
-  async set(url: string): Promise<void> {
+  /**
+   * Probes the store at `url`, creates a new witness record in it, and sets it as the cluster's witness. Resolves with the former
+   * witness, if there was one. Rejects with an `EtcdError`.
+   */
+  async set(url: string): Promise<witnesspb.OldWitness | undefined> {
     if (this.#isSetting) throw refused("another request to set it is in progress");
     this.#isSetting = true;
     try {
-      await this.#set(this.#newSetting(url), { onlyFirst: false });
+      return await this.#set(this.#newSetting(url), { onlyFirst: false });
     } catch (error) {
       throw error instanceof EtcdError ? error : refused((error as Error).message);
     } finally {
@@ -214,13 +223,14 @@ export class Witness implements Service {
     }
   }
 
-  /** Stops using the witness, if there is one. Rejects with an `EtcdError`. */
-  async remove(): Promise<void> {
+  /** Stops using the witness, if there is one, and resolves with it. Rejects with an `EtcdError`. */
+  async remove(): Promise<witnesspb.OldWitness | undefined> {
     const link = this.#linkForChange();
-    await this.#retirement.beforeChange();
+    const former = await this.#retirement.beforeChange();
 
     const failure = await link.remove();
     if (failure !== undefined) throw failure;
+    return former;
   }
 
   /** Stops watching the old witness that has this folder. Rejects with an `EtcdError`. */
@@ -240,7 +250,10 @@ export class Witness implements Service {
     if (failure !== undefined) throw failure;
   }
 
-  async #set(setting: WitnessSetting, { onlyFirst, replacedId }: SetOptions): Promise<void> {
+  async #set(
+    setting: WitnessSetting,
+    { onlyFirst, replacedId }: SetOptions,
+  ): Promise<witnesspb.OldWitness | undefined> {
     const member = this.#member;
     const link = this.#linkForChange();
     if (setting.url.length > urlLengthMax) throw refused(`the URL is longer than ${urlLengthMax} characters`);
@@ -258,10 +271,12 @@ export class Witness implements Service {
 
     if (replacedId !== undefined && (this.#isSetting || link.setting?.id !== replacedId))
       throw refused("it is being changed");
-    if (!onlyFirst && replacedId === undefined) await this.#retirement.beforeChange();
+    const isByOperator = !onlyFirst && replacedId === undefined;
+    const former = isByOperator ? await this.#retirement.beforeChange() : undefined;
 
     const failure = await link.set(setting, { onlyFirst });
     if (failure !== undefined) throw failure;
+    return former;
   }
 
   /**

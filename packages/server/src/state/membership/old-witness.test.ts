@@ -21,7 +21,8 @@ const witness: OldWitness = {
 const { id } = witness;
 
 function retired(index: number, absentIds: bigint[] = []): OldWitness {
-  return { ...witness, id: BigInt(index), owner: undefined, pending: undefined, retirement: { index, absentIds } };
+  const retirement = { index, absentIds, wasUnreadable: absentIds.length > 0 };
+  return { ...witness, id: BigInt(index), owner: undefined, pending: undefined, retirement };
 }
 
 function start() {

@@ -36,6 +36,8 @@ export interface Retirement {
   readonly index: number;
   /** The voters that did not respond, and so may have missed the change. */
   readonly absentIds: readonly bigint[];
+  /** Whether the witness could not be read. The operator's command has reported that. */
+  readonly wasUnreadable: boolean;
 }
 
 /** An operator's decision to take a witness from a cluster that may still run. */
@@ -163,9 +165,13 @@ function witnessFields({ id, url, owner, pending, retirement, takeover }: OldWit
     survivor: owner && formatId(owner.survivorId),
     nonce: owner?.nonce,
     pending,
-    retirement: retirement && { index: retirement.index, absent: retirement.absentIds.map(formatId) },
+    retirement: retirement && retirementFields(retirement),
     takeover,
   };
+}
+
+function retirementFields({ index, absentIds, wasUnreadable }: Retirement): object {
+  return { index, absent: absentIds.map(formatId), wasUnreadable };
 }
 
 function witnessOf(fields: Record<string, unknown>): OldWitness | undefined {
@@ -187,9 +193,9 @@ function takeoverOf({ fence, isDone }: Record<string, unknown>): Takeover {
   return { fence: String(fence), isDone: isDone === true };
 }
 
-function retirementOf({ index, absent }: Record<string, unknown>): Retirement {
+function retirementOf({ index, absent, wasUnreadable }: Record<string, unknown>): Retirement {
   const absentIds = Array.isArray(absent) ? absent.flatMap((id) => parseId(String(id)) ?? []) : [];
-  return { index: Number(index) || 0, absentIds };
+  return { index: Number(index) || 0, absentIds, wasUnreadable: wasUnreadable === true };
 }
 
 function pendingOf({ mayBeDrill, acceptsLoss, voidFences }: Record<string, unknown>): PendingClaim {
