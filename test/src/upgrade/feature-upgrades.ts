@@ -86,6 +86,41 @@ export function checkWitnessMove(release: Release, { dir }: Resources): Promise<
   });
 }
 
+/** Removes the witness through the old release while the only upgraded member is down. That member must still record the former one. */
+export function checkMissedWitnessChange(release: Release, { dir }: Resources): Promise<string> {
+  const url = `file://${dir}`;
+
+  return checkRollingUpgrade(release, {
+    size: 3,
+
+    async upgrade(stage) {
+      const { cluster, supervisor } = stage;
+      const [first, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+      const missChange = async () => {
+        await serveUnder(stage, second);
+        await runWitnessCommand(second, "set", url);
+        await supervisor.stop(first);
+        await runWitnessCommand(second, "remove");
+      };
+
+      await missChange();
+      await supervisor.start(first, upgraded);
+      await expectOldWitnesses(first, 1);
+
+      await missChange();
+      await catchUpBySnapshot(stage, first, upgraded);
+      await expectOldWitnesses(first, 2);
+
+      for (const member of [third, second]) {
+        await supervisor.stop(member);
+        await supervisor.start(member, upgraded);
+        await serveUnder(stage, member);
+        await expectOldWitnesses(member, 2);
+      }
+    },
+  });
+}
+
 /** Makes `member` the leader, then stops it with `signal`. The other member must keep accepting writes alone. */
 async function loseLeader(stage: Stage, member: ClusterMember, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
   await serveUnder(stage, member);
@@ -101,19 +136,22 @@ async function expectWitnessReady(member: ClusterMember): Promise<void> {
 
 async function expectOldWitnesses(member: ClusterMember, count: number): Promise<void> {
   const check = async () => {
-    const status = await runWitnessCommand(member, "status");
-    assert.equal(status.match(/^old witness: /gm)?.length, count, status);
+    const { stdout } = await attemptWitnessCommand(member, "status");
+    assert.equal(stdout.match(/^old witness: /gm)?.length, count, stdout);
     return true;
   };
   await eventually(`${member.name} watches the old witnesses`, check, repairMsMax);
 }
 
 /** Runs a subcommand of `etcdctl witness`, and returns its output. Rejects unless it exits with 0. */
-async function runWitnessCommand({ endpoint }: ClusterMember, ...args: string[]): Promise<string> {
-  const access = ["--endpoints", endpoint, "--user", `root:${rootPassword}`];
-  const { code, stdout, stderr } = await runProgram(bin("etcdctl"), [...access, "witness", ...args]);
+async function runWitnessCommand(member: ClusterMember, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await attemptWitnessCommand(member, ...args);
   assert.equal(code, 0, stdout + stderr);
   return stdout;
+}
+
+function attemptWitnessCommand({ endpoint }: ClusterMember, ...args: string[]): ReturnType<typeof runProgram> {
+  return runProgram(bin("etcdctl"), ["--endpoints", endpoint, "--user", `root:${rootPassword}`, "witness", ...args]);
 }
 
 /** Upgrades members with `--io-threads 2`, and checks that both builds run the threads. Uses the Node in `ETCD_TS_NODE_LTS`, if set. */

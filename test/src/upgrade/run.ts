@@ -6,7 +6,13 @@ import { type Check, defineSuite, type Resources } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
 import { checkDataDirectory } from "./data-directory.ts";
 import { checkExports } from "./exports.ts";
-import { checkJoinUpgrade, checkThreadsUpgrade, checkWitnessMove, checkWitnessUpgrade } from "./feature-upgrades.ts";
+import {
+  checkJoinUpgrade,
+  checkMissedWitnessChange,
+  checkThreadsUpgrade,
+  checkWitnessMove,
+  checkWitnessUpgrade,
+} from "./feature-upgrades.ts";
 import { checkFlags } from "./flags.ts";
 import { checkJournalUpgrade } from "./journal-upgrade.ts";
 import { checkNodeUpdate, installOtherNode } from "./node-update.ts";
@@ -33,6 +39,7 @@ const releaseChecks: readonly ReleaseCheck[] = [
   { name: "members with --join", since: "0a243e62", run: checkJoinUpgrade },
   { name: "two members and a witness", since: "0a243e62", run: checkWitnessUpgrade },
   { name: "a witness that is moved", since: "0a243e62", until: "0a243e62", run: checkWitnessMove },
+  { name: "a missed change of the witness", since: "0a243e62", until: "0a243e62", run: checkMissedWitnessChange },
   { name: "I/O threads", since: "0a243e62", run: checkThreadsUpgrade },
   { name: "encrypted backup and replica", since: "5e95a8c7", run: checkArchiveUpgrade },
   { name: "journal", since: "5e95a8c7", run: checkJournalUpgrade },

@@ -6,15 +6,20 @@ import type { Machine } from "../operations/machine.ts";
 import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { allWait, copyOn, keepData, outdatedImage, pair, partitionedSites, problemsAt } from "./witness-site.ts";
+import {
+  allWait,
+  copyOn,
+  countOld,
+  keepData,
+  outdatedImage,
+  pair,
+  partitionedSites,
+  problemsAt,
+} from "./witness-site.ts";
 
 /** Makes the current witness of a machine's cluster unreadable, and returns the function that restores it. */
 function hideWitness(site: RecoverySite, { member }: Machine): () => void {
   return site.world.storage.hide(`etcd-witness-${formatId(member!.membership.witness!.id)}/record`);
-}
-
-function countOld({ member }: Machine): number {
-  return member!.membership.oldWitnesses.length;
 }
 
 for (const change of ["set", "remove"]) {

@@ -124,3 +124,8 @@ export function allWait(site: RecoverySite, machines: readonly Machine[], code =
 export async function keepData(machines: readonly Machine[]): Promise<void> {
   for (const { volume } of machines) await requestRejoin(volume.disk, { dataDir, keepsData: true });
 }
+
+/** Returns the number of old witnesses that a machine's running member has. */
+export function countOld({ member }: Machine): number {
+  return member!.membership.oldWitnesses.length;
+}

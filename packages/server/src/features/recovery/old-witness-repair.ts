@@ -1,6 +1,6 @@
 /**
  * Restores the old witnesses that some members lack (ADR 0033). Release 1.1 skips their entries, so such a member lacks them after its
- * upgrade too, and so does every member that has received a snapshot from it.
+ * upgrade too, and so does a new member that has received a snapshot from it.
  *
  * Invariant: a witness is proposed again only if two members differ although both have applied every change.
  */

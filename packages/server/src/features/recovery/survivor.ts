@@ -96,7 +96,7 @@ function followLog(backend: Backend, { raftLog, memberId }: { raftLog: MemorySto
     }
 
     if (generation !== undefined) membership.applyGeneration(generation);
-    if (setting !== undefined) membership.applyWitness(setting.change, setting.index);
+    if (setting !== undefined) membership.applyWitness(setting.change, setting.index, setting);
     if (change !== undefined && membership.validate(change) === undefined) membership.apply(change);
     if (isCommitted || membership.witness !== undefined) witness = membership.witness;
   }

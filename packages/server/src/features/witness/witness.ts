@@ -7,7 +7,6 @@ import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { FenceGuard } from "./fence-guard.ts";
 import { HolderGuard } from "./holder-guard.ts";
-import { LateRetirement } from "./late-retirement.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
 import { witnessExtension } from "./witness-extension.ts";
@@ -62,7 +61,6 @@ export class Witness implements Service {
   readonly #holderGuard: HolderGuard | undefined;
   readonly #fenceGuard: FenceGuard;
   readonly #retirement: WitnessRetirement;
-  readonly #lateRetirement: LateRetirement;
   /** Whether the member is forcing a new cluster, and may not have applied the removal of the old witness yet. */
   #isForcing: boolean;
   #isSetting = false;
@@ -73,7 +71,6 @@ export class Witness implements Service {
     this.#open = open;
     this.#oldWitnesses = oldWitnesses;
     this.#isForcing = member.options.forceNewCluster === true;
-    this.#lateRetirement = new LateRetirement(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
@@ -109,7 +106,6 @@ export class Witness implements Service {
     this.#follow()?.tick();
     this.#bootstrap?.tick();
     this.#retirement.tick();
-    this.#lateRetirement.tick();
     this.#fenceGuard.tick();
     this.#holderGuard?.tick();
     this.#handover.tick();

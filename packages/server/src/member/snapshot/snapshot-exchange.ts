@@ -137,7 +137,7 @@ export class SnapshotExchange {
 
   /** Installs a snapshot that the Raft core has accepted, replacing this member's state. */
   async install(snapshot: Snapshot, hardState: HardState): Promise<void> {
-    const { state, storage, inbox, counters, beforeInstall, onInstalled } = this.#parts;
+    const { state, storage, inbox, counters, commitScheduler, beforeInstall, onInstalled } = this.#parts;
     counters.snapshotApplying.inc();
     try {
       await beforeInstall();
@@ -145,16 +145,32 @@ export class SnapshotExchange {
       await recordSnapshot({ wal: storage.wal, files: storage.snapshots }, snapshot, hardState);
 
       // Reload in the same event-loop turn as the replacement: the old in-memory index does not match the new records.
+      let hasAdditions = false;
       await inbox.install(snapshot, state.backend, {
         prepare: (view) => state.store.prepareReload(view),
-        onReplaced: () => reloadState(state),
+        onReplaced: () => {
+          hasAdditions = this.#reload(snapshot);
+        },
       });
 
       assert(state.store.appliedIndex === snapshot.metadata.index, "the installed store is not that of the snapshot");
       onInstalled(snapshot, before);
+      if (hasAdditions) await commitScheduler.commit();
     } finally {
       counters.snapshotApplying.dec();
     }
+  }
+
+  /** Reloads the state from an installed snapshot, and stages the old witnesses that it lacks. Returns whether there were any. */
+  #reload({ metadata }: Snapshot): boolean {
+    const { state, storage } = this.#parts;
+    const { membership } = state;
+    const { witness, oldWitnesses } = membership;
+
+    // A member that has yet to apply its own addition may know the witnesses from before a quorum recovery or a drill.
+    const wasMember = membership.member(storage.identity.memberId) !== undefined;
+    reloadState(state);
+    return wasMember && membership.keepOldWitnesses({ witness, oldWitnesses }, metadata.index);
   }
 
   async #sendView(message: Message, sending: Sending): Promise<void> {

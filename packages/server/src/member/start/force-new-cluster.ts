@@ -163,7 +163,10 @@ function isInEveryMajority(standings: ReadonlyMap<bigint, Standing>, self: bigin
   return voters.length <= 2 && standings.get(self) === "voter";
 }
 
-/** Returns the change that removes the witness, if there is one. It must be removed because the removed members may still use it. */
+/**
+ * Returns the change that removes the witness, if there is one. It must be removed because the removed members may still use it. The
+ * request ID 0 marks the change as forced.
+ */
 function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
   return hasWitness ? [{ id: 0n, ...witnessConfChange({ type: "remove" }) }] : [];
 }

@@ -35,8 +35,8 @@ export interface CommittedChange {
   /** The proposer's request ID; 0n if the entry has none. */
   readonly id: bigint;
   readonly change: MembershipChange | undefined;
-  /** A change of the witness, and the index of its entry. */
-  readonly witness?: { readonly change: WitnessChange; readonly index: number };
+  /** A change of the witness, the index of its entry, and whether a forced recovery appended it. Only such an entry has no request ID. */
+  readonly witness?: { readonly change: WitnessChange; readonly index: number; readonly isForced: boolean };
   /** The new cluster generation, if the entry begins one. */
   readonly generation?: Generation | undefined;
   /** A change of the witnesses that quorum recoveries have fenced. */
@@ -66,7 +66,9 @@ export function decodeCommittedChange(entry: Entry): CommittedChange {
 
   const witness = decodeWitnessChange(change.context);
   if (witness === undefined) return { ...common, ...meaningOf(change) };
-  return { ...common, change: undefined, witness: { change: witness, index: entry.index }, legacy: false };
+
+  const isForced = change.id === 0n;
+  return { ...common, change: undefined, witness: { change: witness, index: entry.index, isForced }, legacy: false };
 }
 
 function meaningOf({ type, nodeId, context }: ConfChange): { change: MembershipChange; legacy: boolean } {

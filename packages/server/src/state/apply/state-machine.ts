@@ -262,7 +262,7 @@ export class StateMachine {
   applyChange({ change, witness, generation, oldWitness, legacy }: CommittedChange): Outcome {
     if (generation !== undefined) this.#state.membership.applyGeneration(generation);
     if (oldWitness !== undefined) this.#state.membership.applyOldWitness(oldWitness);
-    if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index);
+    if (witness !== undefined) this.#state.membership.applyWitness(witness.change, witness.index, witness);
     if (change === undefined) return { error: undefined, response: undefined };
 
     const { membership, log } = this.#state;

@@ -24,6 +24,7 @@ import {
   encodeStoredWitness,
   type StoredWitness,
   type WitnessChange,
+  type WitnessSetting,
   witnessKey,
 } from "./witness-setting.ts";
 
@@ -82,6 +83,8 @@ export class MembershipCorruptionError extends Error {
 const pageEntries = 1000;
 /** The value that is stored in bucket `members_removed` under the ID of a removed witness. */
 const removedWitnessMark = "removed witness";
+/** The value that replaces the record of an old witness which is no longer watched. */
+const droppedWitnessMark = "dropped old witness";
 const clusterVersionKey = encodeText("clusterVersion");
 const downgradeKey = encodeText("downgrade");
 
@@ -200,12 +203,26 @@ export class Membership {
 
   /** Applies a change of the old witnesses. */
   applyOldWitness(change: OldWitnessChange): void {
-    const keyOf = (witness: OldWitness) => encodeText(formatId(storageIdOf(witness)));
-    for (const witness of this.#oldWitnesses) this.#backend.delete(buckets.membersRemoved, keyOf(witness));
+    for (const witness of this.#oldWitnesses)
+      this.#backend.put(buckets.membersRemoved, oldWitnessKey(witness), encodeText(droppedWitnessMark));
 
     this.#oldWitnesses = changeOldWitnesses(this.#oldWitnesses, change);
     for (const witness of this.#oldWitnesses)
-      this.#backend.put(buckets.membersRemoved, keyOf(witness), encodeOldWitness(witness));
+      this.#backend.put(buckets.membersRemoved, oldWitnessKey(witness), encodeOldWitness(witness));
+  }
+
+  /**
+   * Adds the old witnesses that a snapshot at `index` has lost, given the state `before` it. Release 1.1 stores neither their records nor
+   * the marks of their end, so a witness for which the snapshot has either is left as it is. Returns whether anything was added.
+   */
+  keepOldWitnesses(before: Pick<Membership, "witness" | "oldWitnesses">, index: number): boolean {
+    const known = this.#oldWitnesses;
+
+    const lost = before.oldWitnesses.filter((witness) => !this.#wasRecorded(witness));
+    if (lost.length > 0) this.applyOldWitness({ type: "add", witnesses: lost });
+    this.#retire(before.witness, index);
+
+    return this.#oldWitnesses !== known;
   }
 
   /** Returns why the change must be skipped, or `undefined` if it is valid. Every member checks before applying. */
@@ -252,8 +269,11 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeRemovalCause(change.cause));
   }
 
-  /** Applies the witness change in the log entry at `index`. A repeated or obsolete change does nothing. */
-  applyWitness(change: WitnessChange, index: number): void {
+  /**
+   * Applies the witness change in the log entry at `index`. A repeated or obsolete change does nothing. The former witness becomes an old
+   * one, unless the change `isForced`: a quorum recovery records its own, and a drill must leave it to the original cluster.
+   */
+  applyWitness(change: WitnessChange, index: number, { isForced = false } = {}): void {
     const current = this.#witness;
     const epoch = this.voters.length % 2 === 0 ? index : 0;
     if (change.type === "remove") this.#removeWitness();
@@ -263,6 +283,8 @@ export class Membership {
       this.#removeWitness();
       this.#saveWitness({ id: change.id, url: change.url, epoch });
     }
+
+    if (!isForced) this.#retire(current, index);
   }
 
   /** Sets the attributes that a member has published. A late update for a removed member is ignored. */
@@ -307,6 +329,20 @@ export class Membership {
     this.#removed.set(id, undefined);
     this.#backend.delete(buckets.membersRemoved, encodeText(witnessKey));
     this.#backend.put(buckets.membersRemoved, encodeText(formatId(id)), encodeText(removedWitnessMark));
+  }
+
+  /** Records `former` as an old witness if it is no longer in use and has had no record, as after a change through release 1.1. */
+  #retire(former: WitnessSetting | undefined, index: number): void {
+    if (former === undefined || former.id === this.#witness?.id || this.#wasRecorded(former)) return;
+
+    const { id, url } = former;
+    const retirement = { index, absentIds: this.voters.map((voter) => voter.id), wasUnreadable: false };
+    this.applyOldWitness({ type: "add", witnesses: [{ id, url, owner: undefined, pending: undefined, retirement }] });
+  }
+
+  /** Returns whether a witness is an old one, or was until it was dropped. */
+  #wasRecorded(witness: WitnessSetting): boolean {
+    return this.#backend.get(buckets.membersRemoved, oldWitnessKey(witness)) !== undefined;
   }
 
   #readWitness(): StoredWitness | undefined {
@@ -356,6 +392,10 @@ export class Membership {
       start = Uint8Array.of(...page.at(-1)!.key, 0);
     }
   }
+}
+
+function oldWitnessKey(witness: WitnessSetting): Uint8Array {
+  return encodeText(formatId(storageIdOf(witness)));
 }
 
 function encodeText(text: string): Uint8Array {

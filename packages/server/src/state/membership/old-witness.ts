@@ -34,7 +34,7 @@ export interface PendingClaim {
 export interface Retirement {
   /** The applied index at that time. */
   readonly index: number;
-  /** The voters that did not respond, and so may have missed the change. */
+  /** The voters that may have missed the change: those that did not respond, or all if that is unknown. */
   readonly absentIds: readonly bigint[];
   /** Whether the witness could not be read. The operator's command has reported that. */
   readonly wasUnreadable: boolean;
@@ -71,7 +71,7 @@ export type OldWitnessChange =
   | { readonly type: "clear" };
 
 /** Returns the ID under which an old witness is stored. It is the complement of the witness ID, which has the mark of its removal. */
-export function storageIdOf({ id }: OldWitness): bigint {
+export function storageIdOf({ id }: WitnessSetting): bigint {
   return BigInt.asUintN(64, ~id);
 }
 
