@@ -193,6 +193,7 @@ function memberOptions(config: ServerConfig): JoiningOptions {
     ...config,
     version,
     absoluteDataDir: absolutePath(config.dataDir),
+    absoluteWalDir: absolutePath(config.walDir),
     bootstrapsLegacy: isLegacy(compat),
     unknownDeadlines: compat === "3.4",
   };

@@ -71,6 +71,8 @@ export interface JoiningOptions extends MemberOptions {
   readonly peerAuth: PeerAuthConfig;
   /** The absolute path of the data directory, used in printed commands so that they work in any working directory. Default: `dataDir`. */
   readonly absoluteDataDir?: string;
+  /** The absolute path of `--wal-dir`, for the same purpose. Default: `walDir`. */
+  readonly absoluteWalDir?: string;
 }
 
 type StartMember<Ports, Started> = (
@@ -311,10 +313,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   /** If the data directory is quarantined, waits for the operator's decision and carries out that decision. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, join, initialCluster, absoluteDataDir = dataDir } = this.#options;
+    const { dataDir, walDir, join, initialCluster, absoluteDataDir = dataDir, absoluteWalDir = walDir } = this.#options;
     const survey = (urls: readonly string[]) => this.#survey({}, urls);
     const decided = await awaitDecision(this.#ports, {
       dataDir,
+      directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
       nextStep: (quarantine) =>
         adviceFor(quarantine, { absoluteDataDir, joinUrls: join?.urls, initialCluster, survey }),
       canJoin: join !== undefined,

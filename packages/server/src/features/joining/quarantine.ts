@@ -8,12 +8,12 @@ import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { fieldsOf } from "./protocol.ts";
-import type { Waiting, WaitingReport } from "./waiting.ts";
+import type { QuarantinedDirectories, Waiting, WaitingReport } from "./waiting.ts";
 
 const decisions = ["rejoin", "keepData"] as const;
 
 /** The reason why a data directory must not be used. */
-export interface Quarantine extends Omit<WaitingReport, "command"> {
+export interface Quarantine extends Omit<WaitingReport, "command" | "directories"> {
   /** Whether `etcdutl rejoin --keep-data` may overrule the quarantine. */
   readonly mayKeepData?: boolean;
   /** The ID of the other cluster that caused the quarantine, if there is one. */
@@ -39,6 +39,8 @@ export class QuarantineError extends Error {
 /** The arguments of `awaitDecision`: the quarantined data directory, and how the server reports that it is waiting. */
 export interface DecisionWait {
   readonly dataDir: string;
+  /** The paths that the server reports while it waits. */
+  readonly directories: QuarantinedDirectories;
   /** Whether the server has `--join`. */
   readonly canJoin: boolean;
   readonly waiting: Waiting;
@@ -108,7 +110,7 @@ export async function requestRejoin(
 /** Waits without a limit for the operator's decision. Returns the decided quarantine, or undefined if there is no quarantine. */
 export async function awaitDecision(
   { disk, clock }: Pick<MemberPorts, "disk" | "clock">,
-  { dataDir, nextStep, canJoin, waiting }: DecisionWait,
+  { dataDir, directories, nextStep, canJoin, waiting }: DecisionWait,
 ): Promise<Quarantine | undefined> {
   for (; ; await waitMs(clock, pollMs)) {
     const quarantine = await readQuarantine(disk, dataDir);
@@ -121,7 +123,7 @@ export async function awaitDecision(
     }
 
     const reason = canJoin ? quarantine.reason : `${quarantine.reason}; to rejoin, also restart it with --join`;
-    await waiting.set({ code: quarantine.code, reason, ...(await nextStep(quarantine)) });
+    await waiting.set({ code: quarantine.code, reason, ...(await nextStep(quarantine)), directories });
   }
 }
 

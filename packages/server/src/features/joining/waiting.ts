@@ -13,6 +13,14 @@ export interface WaitingReport {
   readonly command: string;
   /** A description of the data that the suggested command discards; empty if it discards none. */
   readonly loses: string;
+  /** The directories of a quarantined member. Absent for any other wait, and in the reports of earlier releases. */
+  readonly directories?: QuarantinedDirectories;
+}
+
+/** The absolute paths of a quarantined member's directories. `walDir` is empty without `--wal-dir`. */
+export interface QuarantinedDirectories {
+  readonly dataDir: string;
+  readonly walDir: string;
 }
 
 /** Publishes why a server is waiting: in its log, and through `report` to peers and health probes. */
@@ -59,8 +67,11 @@ export function waitingPage(waiting: WaitingReport | undefined, path: string): H
 
 /** Validates a report from JSON. Returns undefined if it is malformed. */
 export function decodeWaitingReport(value: unknown): WaitingReport | undefined {
-  const { code, reason, command, loses } = (value ?? {}) as Record<string, unknown>;
+  const { code, reason, command, loses, directories } = (value ?? {}) as Record<string, unknown>;
   if (typeof code !== "string" || typeof reason !== "string") return undefined;
+  if (typeof command !== "string" || typeof loses !== "string") return undefined;
 
-  return typeof command === "string" && typeof loses === "string" ? { code, reason, command, loses } : undefined;
+  const { dataDir, walDir } = (directories ?? {}) as Record<string, unknown>;
+  const hasDirectories = typeof dataDir === "string" && typeof walDir === "string";
+  return { code, reason, command, loses, ...(hasDirectories && { directories: { dataDir, walDir } }) };
 }
