@@ -164,6 +164,21 @@ test("witness.set() is refused while another call is in progress", async () => {
   await cluster.finish(first);
 });
 
+test("witness.set() refuses a URL inside the folder of a current, old or forgotten witness", async () => {
+  const { cluster, member } = await new Site().found(2, {});
+  const { witness } = member;
+  const set = (target: string) => cluster.finish(witness.set(target));
+  await set(url);
+  const forgotten = (await set(url))!.folder;
+  const old = (await set(url))!.folder;
+  await cluster.finish(witness.forget(forgotten));
+  const current = (await cluster.finish(witness.status())).folder;
+
+  for (const path of [current, `${old}/`, `${old}?region=eu`, `${forgotten}/below`])
+    await assert.rejects(set(`${url}/${path}`), /the URL is inside etcd-witness-\w+, the folder of/);
+  for (const path of ["etcd-witness-1", `${old}-next`]) await set(`${url}/${path}`);
+});
+
 test("a journal cluster refuses witness.set() with an error that names the PostgreSQL journal", async () => {
   const cluster = await new FakeJournalCluster().found(1);
   const { witness } = cluster.hosts[0]!.member!;

@@ -10,7 +10,7 @@
  */
 
 import type { Random, WitnessStore } from "../../ports/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { formatId, parseId } from "../../state/membership/index.ts";
 
 /** A witness, and the member that uses it. */
 export interface WitnessPlace {
@@ -24,6 +24,12 @@ export interface WitnessPlace {
 /** Returns the folder that holds the objects of a witness. */
 export function folderOf(witnessId: bigint): string {
   return `etcd-witness-${formatId(witnessId)}`;
+}
+
+/** Returns the IDs of the witnesses whose folders a URL names as segments of its path. */
+export function witnessIdsIn(url: string): bigint[] {
+  const segments = url.replace(/[?#].*/s, "").split("/");
+  return segments.flatMap((segment) => parseId(/^etcd-witness-(.+)$/.exec(segment)?.[1] ?? "") ?? []);
 }
 
 /** Returns the name of an object of the witness. */

@@ -14,7 +14,7 @@ import { WitnessHandover } from "./witness-handover.ts";
 import { declareWitnessMetrics } from "./witness-metrics.ts";
 import { type OpenWitnessStore, placeOf, updateTimeoutMs, WitnessMonitor } from "./witness-monitor.ts";
 import { responseOf, routeOf, senderOf, type WitnessRoute, witnessSections } from "./witness-peers.ts";
-import { folderOf } from "./witness-place.ts";
+import { folderOf, witnessIdsIn } from "./witness-place.ts";
 import { WitnessReadiness } from "./witness-readiness.ts";
 import { WitnessRecord } from "./witness-record.ts";
 import { WitnessRetirement } from "./witness-retirement.ts";
@@ -209,6 +209,16 @@ export class Witness implements Service {
    */
   async set(url: string): Promise<witnesspb.OldWitness | undefined> {
     if (this.#isSetting) throw refused("another request to set it is in progress");
+
+    // The ID of a witness that is no longer in use counts as removed.
+    const { membership } = this.#member;
+    const outerId = witnessIdsIn(url).find((id) => id === membership.witness?.id || membership.isRemoved(id));
+    if (outerId !== undefined)
+      throw refused(
+        `the URL is inside ${folderOf(outerId)}, the folder of the current or a former witness, so deleting that folder would ` +
+          "destroy the new witness; use a URL outside it, such as its parent",
+      );
+
     this.#isSetting = true;
     try {
       return await this.#set(this.#newSetting(url), { onlyFirst: false });
