@@ -2,10 +2,11 @@
  * `etcdctl witness`: manages the witness, which breaks ties in a cluster with an even number of voters. Go's etcdctl has no such
  * command.
  */
-import { services } from "@etcd-ts/client";
-import type { witnesspb } from "@etcd-ts/proto";
+import { EtcdError, services } from "@etcd-ts/client";
+import { etcdError, type witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
+import { Contacts, isReached, type Reached } from "./doctor/contacts.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 
@@ -46,7 +47,7 @@ const statusCommand: Command<Session> = {
   long: "Checks the witness from every voting member. The exit code is 0 only in the state ready.",
   argumentCount: 0,
   async run(session) {
-    const status = await session.call(services.Witness.Status, {});
+    const status = await statusWithoutQuorum(session);
     show(session, status);
     if (status.state !== "ready") throw new ExitError(exitCodes.error);
   },
@@ -86,6 +87,33 @@ export const witnessCommand: Command<Session> = {
   group: helpTitles.cluster,
   commands: [forgetCommand, removeCommand, setCommand, statusCommand],
 };
+
+/** Requests the status. With a password, it logs in as `doctor` does, because an ordinary login needs a quorum. */
+async function statusWithoutQuorum(session: Session): Promise<witnesspb.WitnessStatusResponse> {
+  const { auth, endpoints } = await session.cluster();
+  if (auth === undefined || !("password" in auth)) return await session.call(services.Witness.Status, {});
+
+  // Such a token is valid only on the member that issued it, so use the first endpoint that accepts the login.
+  const contacts = new Contacts(session);
+  const reach = async (endpoint: string): Promise<Reached> => {
+    const contact = (await contacts.of([endpoint]))[0]!;
+    if (!isReached(contact)) throw contact.error;
+    if (contact.status.isLearner) throw etcdError("notSupportedForLearner");
+    return contact;
+  };
+
+  try {
+    const voter = await Promise.any(endpoints.map(reach));
+    return await voter.call(services.Witness.Status, {});
+  } catch (error) {
+    throw session.failure(error instanceof AggregateError ? mostSpecific(error.errors) : error);
+  }
+}
+
+/** Returns the first error that is not a timeout, or else the first one. */
+function mostSpecific(errors: readonly unknown[]): unknown {
+  return errors.find((error) => !(error instanceof EtcdError && error.code === "deadlineExceeded")) ?? errors[0];
+}
 
 /** Returns the lines that say what has become of a witness that was just replaced or removed. */
 function notesOn(former: witnesspb.OldWitness | undefined): string[] {

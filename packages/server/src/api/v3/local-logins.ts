@@ -4,7 +4,7 @@
  * usual permission.
  *
  * - An isolated member's token covers reads, status and snapshots, while there is no leader.
- * - A diagnostic token, which `etcdctl doctor` requests, covers only the status of members. It reads no key.
+ * - A diagnostic token, which `etcdctl doctor` and `witness status` request, covers only the status of the members and the witness. It reads no key.
  */
 import { etcdError, methodRulesOf, services } from "@etcd-ts/proto";
 import type { Clock, Random } from "../../ports/index.ts";
@@ -21,6 +21,7 @@ const diagnosticPaths: ReadonlySet<string> = new Set([
   services.Doctor.Examine.path,
   services.Maintenance.Status.path,
   services.Cluster.MemberList.path,
+  services.Witness.Status.path,
 ]);
 
 /** Issues and checks the read-only tokens that need no quorum. */
