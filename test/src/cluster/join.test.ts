@@ -77,8 +77,9 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   const directory = freshDirectory(t);
   const [first, second, drill, copy, joiner] = (await nodesIn(directory, 5)) as [Node, Node, Node, Node, Node];
   const etcdutl = async (command: string, { dataDir }: Node, ...args: string[]) => {
-    const { code, stderr } = await runProgram(bin("etcdutl"), [command, "--data-dir", dataDir, ...args]);
+    const { code, stdout, stderr } = await runProgram(bin("etcdutl"), [command, "--data-dir", dataDir, ...args]);
     assert.equal(code, 0, stderr);
+    return stdout;
   };
 
   mkdirSync(join(directory, "witness"));
@@ -119,7 +120,8 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
 
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
-  for (const node of [first, second]) await etcdutl("rejoin", node, "--keep-data");
+  for (const node of [first, second])
+    assert.match(await etcdutl("rejoin", node, "--keep-data"), /takes effect only once a majority/);
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
   assert.equal(await etcdctl(first, "--user=root:secret", "get", "key"), "key\nkept\n");

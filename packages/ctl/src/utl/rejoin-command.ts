@@ -31,8 +31,9 @@ export const rejoinCommand: Command<UtlSession> = {
     if (keepsData)
       return shell.out(
         "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n" +
-          "If a witness was the cause, a majority of such members says there that the cluster with the other history must stop.\n" +
-          "Their writes are paused until 15 s after that.\n",
+          "This takes effect only once a majority of its cluster runs again: repeat the command for the other waiting members.\n" +
+          "If a witness was the cause, that majority then records the decision there, which stops the cluster with the other history.\n" +
+          "Writes are paused until 15 s after that.\n",
       );
 
     const next = "moves its data to a folder removed-* and joins as a new member";
