@@ -235,12 +235,7 @@ export class QuorumRecovery {
     const { disk } = ports;
     const { dataDir } = options;
 
-    const { witnessId, fence } = (await readQuarantine(disk, dataDir)) ?? {};
-    const stoppedBy = witnessId !== undefined && fence !== undefined && { [witnessId]: fence };
-    const clearance = await beginRecovery(ports, {
-      ...recovery,
-      rivals: { ...stoppedBy, ...recovery.request?.rivals },
-    });
+    const clearance = await beginRecovery(ports, { ...recovery, quarantine: await readQuarantine(disk, dataDir) });
     if ("refusal" in clearance) return clearance.refusal;
 
     const { backupUrl } = await readLocations(disk, dataDir);

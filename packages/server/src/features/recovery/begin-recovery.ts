@@ -10,7 +10,7 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../state/membership/index.ts";
-import { FenceMemory, fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
+import { fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
@@ -26,8 +26,9 @@ import {
 } from "./consult-witness.ts";
 import { detachFromWitness, looksLikeDrill } from "./drill.ts";
 import { lossLevels, planRecovery, type RecoveryPlan } from "./plan-recovery.ts";
-import type { RecoveryRequest, Rivals } from "./recovery-files.ts";
-import { findSupersessions, oldWitnessesOf, type Superseded } from "./supersession.ts";
+import type { RecoveryRequest } from "./recovery-files.ts";
+import { type QuarantineCause, type Rivals, rivalsOfStart } from "./rivals.ts";
+import { findSupersessions, oldWitnessesOf } from "./supersession.ts";
 import type { Survivor } from "./survivor.ts";
 
 const pollMs = 1_000;
@@ -46,24 +47,25 @@ export interface ForcedRecovery {
   readonly request: RecoveryRequest | undefined;
   /** Whether the advertised peer URLs differ from the member's stored ones, as when a copy is started for a recovery drill. */
   readonly hasMoved: boolean;
-  /** The witnesses that have shown another cluster before this start. */
-  readonly rivals?: Rivals | undefined;
+  /** The quarantine of the data directory, if it has one. */
+  readonly quarantine?: QuarantineCause | undefined;
 }
 
 /** The facts that the new generation records, or the reason why the recovery is refused. */
 export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness"> | { readonly refusal: string };
 
 /** A recovery that has consulted its witness. */
-interface Fencing extends Pick<ForcedRecovery, "request" | "rivals">, Pick<PendingClaim, "mayBeDrill"> {
+interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "mayBeDrill"> {
   readonly owner: FenceOwner;
   readonly target: WitnessTarget;
   readonly witness: WitnessFinding;
+  readonly rivals: Rivals;
 }
 
 /** Logs the plan of the recovery and, unless it is refused or a drill, fences the witness now or as soon as it is reachable. */
 export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRecovery): Promise<Clearance> {
   const { clock, disk, log, random } = ports;
-  const { survivor, request, hasMoved, rivals } = recovery;
+  const { survivor, request, hasMoved, quarantine } = recovery;
   const acceptsLoss = request?.acceptsLoss === true;
   const mayBeDrill = request === undefined && hasMoved;
 
@@ -94,11 +96,12 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   if (worsening !== undefined)
     return { refusal: `it can now lose more writes than when it was requested, ${worsening}` };
 
+  const rivals = await rivalsOfStart(disk, { survivor, quarantine, requested: request?.rivals, witness, superseded });
   const owner = { survivorId: survivor.memberId, nonce: random.below(nonceLimit) };
   const old = target && witness && (await fence(ports, { target, witness, owner, request, rivals, mayBeDrill }));
   if (old !== undefined && "refusal" in old) return old;
 
-  const witnesses = [...takenWitnesses(recovery, { superseded, owner }), ...(old ? [old] : [])];
+  const witnesses = [...takenWitnesses(recovery, { rivals, owner }), ...(old ? [old] : [])];
   const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
 
   if (acceptsLoss) return { loss: "accepted", oldWitness };
@@ -110,13 +113,13 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
 
 /** Returns the old witnesses that show another history, or did before this start, each with a takeover. */
 function takenWitnesses(
-  { survivor, request, rivals }: ForcedRecovery,
-  { superseded, owner }: { readonly superseded: readonly Superseded[]; readonly owner: FenceOwner },
+  { survivor, request }: ForcedRecovery,
+  { rivals, owner }: { readonly rivals: Rivals; readonly owner: FenceOwner },
 ): OldWitness[] {
   const acceptsLoss = request?.acceptsLoss === true;
 
   return oldWitnessesOf(survivor.history).flatMap((old) => {
-    const fence = superseded.find(({ witness }) => witness.id === old.id)?.stop.fence ?? rivals?.[formatId(old.id)];
+    const fence = rivals[formatId(old.id)];
     if (fence === undefined) return [];
 
     // Take it with a new owner, so that the members which are removed now do not regain their claim.
@@ -157,9 +160,7 @@ async function fence(
   const acceptsLoss = request?.acceptsLoss === true;
   const pending = { mayBeDrill, acceptsLoss, voidFences };
   if (witness instanceof Error) {
-    const { fence: seen } = await FenceMemory.load({ disk, memberDir }, id);
-    const remembered = seen === undefined || seen.isVoid ? undefined : fenceText(seen.payload);
-    const known = rivalIn(witness) ?? rivals?.[formatId(id)] ?? remembered;
+    const known = rivals[formatId(id)];
     return { ...old, pending, takeover: known === undefined ? undefined : { fence: known, isDone: false } };
   }
 

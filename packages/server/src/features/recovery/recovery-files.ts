@@ -10,6 +10,7 @@ import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import type { Tokens } from "./consult-witness.ts";
 import { lossLevels, type RecoveryPlan } from "./plan-recovery.ts";
+import type { Rivals } from "./rivals.ts";
 
 /** An operator's request for a quorum recovery from one particular state of the member. IDs are hexadecimal. */
 export interface RecoveryRequest {
@@ -35,9 +36,6 @@ export interface RecoveryRequest {
   readonly rivals?: Rivals | undefined;
 }
 
-/** Maps the hexadecimal ID of each witness that has shown another cluster to the `fenceText` of its record. */
-export type Rivals = Readonly<Record<string, string>>;
-
 /** The places outside the data directory that a member writes to. */
 export interface Locations {
   readonly walDir?: string | undefined;
@@ -61,8 +59,8 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     isDrill: fields["isDrill"] === true,
     backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
     othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
-    stoppedTokens: textsOf(fields["stoppedTokens"]),
-    rivals: textsOf(fields["rivals"]),
+    stoppedTokens: textsByKey(fields["stoppedTokens"]),
+    rivals: textsByKey(fields["rivals"]),
   };
 }
 
@@ -133,9 +131,9 @@ function textOf(value: unknown): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
-function textsOf(value: unknown): Tokens | undefined {
+function textsByKey(value: unknown): Record<string, string> | undefined {
   if (typeof value !== "object" || value === null) return undefined;
-  return Object.fromEntries(Object.entries(value).filter(([, token]) => typeof token === "string"));
+  return Object.fromEntries(Object.entries(value).filter(([, text]) => typeof text === "string"));
 }
 
 function requestPath(dataDir: string): string {

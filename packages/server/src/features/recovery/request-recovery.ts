@@ -4,7 +4,7 @@ import type { ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { consultBackup } from "./consult-backup.ts";
-import { consultWitness, type RecoveryPorts, rivalIn } from "./consult-witness.ts";
+import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
   isTokenUsed,
@@ -15,6 +15,7 @@ import {
   spendToken,
   writeRequest,
 } from "./recovery-files.ts";
+import { rivalsOfRequest } from "./rivals.ts";
 import { findSupersessions } from "./supersession.ts";
 import { readSurvivor, type Survivor } from "./survivor.ts";
 
@@ -101,11 +102,8 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
 
   // An earlier request may have seen a cluster that an outage of the witness hides now.
   const earlier = await readRequest(ports.disk, survivor.dataDir);
-  const rivals = earlier?.state === stateOf(survivor) ? { ...earlier.rivals } : {};
-  for (const { stop } of superseded) rivals[stop.witnessId] = stop.fence;
-
-  const rival = rivalIn(witness);
-  if (survivor.witness !== undefined && rival !== undefined) rivals[formatId(survivor.witness.id)] = rival;
+  const requested = earlier?.state === stateOf(survivor) ? earlier.rivals : undefined;
+  const rivals = rivalsOfRequest({ survivor, requested, witness, superseded });
 
   const request = {
     state: stateOf(survivor),
