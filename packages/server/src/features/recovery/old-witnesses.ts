@@ -3,7 +3,7 @@ import type { doctorpb, witnesspb } from "@etcd-ts/proto";
 import { within } from "../../lib/wait.ts";
 import type { Member, Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import { folderOf, type WitnessOptions } from "../witness/index.ts";
+import { folderOf, trackForcedReplay, type WitnessOptions } from "../witness/index.ts";
 import type { WitnessPorts } from "./consult-witness.ts";
 import { OldWitnessWatch, slowReadMs } from "./old-witness-watch.ts";
 
@@ -13,13 +13,12 @@ export class OldWitnesses implements Service {
   readonly #ports: WitnessPorts;
   /** A change of an old witness replaces its object in the membership, and so begins a new watch. */
   readonly #watches = new WeakMap<OldWitness, OldWitnessWatch>();
-  /** Whether the member is forcing a new cluster, and may not have applied its change of the old witnesses yet. */
-  #isForcing: boolean;
+  readonly #isForcing: () => boolean;
 
   constructor(member: Member, witness: WitnessOptions | undefined) {
     this.#member = member;
     this.#ports = { ...member.ports, witness };
-    this.#isForcing = member.options.forceNewCluster === true;
+    this.#isForcing = trackForcedReplay(member);
   }
 
   tick(): void {
@@ -56,11 +55,10 @@ export class OldWitnesses implements Service {
   #currentWatches(): OldWitnessWatch[] {
     const member = this.#member;
     const { membership } = member;
-    this.#isForcing &&= member.leaderId === 0n;
+    if (this.#isForcing() || membership.oldWitnesses.length === 0) return [];
 
     // A member that replays the log from before its own addition could find a witness that was forgotten since.
-    if (membership.oldWitnesses.length === 0 || this.#isForcing || membership.member(member.memberId) === undefined)
-      return [];
+    if (membership.member(member.memberId) === undefined) return [];
 
     return membership.oldWitnesses.map((witness) => {
       const watch = this.#watches.get(witness) ?? new OldWitnessWatch(member, { ports: this.#ports, witness });

@@ -87,7 +87,7 @@ export class FenceMemory {
   readonly #path: string;
   readonly #witnessId: string;
   #payload: Uint8Array | undefined;
-  #voidTexts: readonly string[] = [];
+  #ownTexts: readonly string[] = [];
   #overruledTexts: readonly string[] = [];
 
   private constructor(folder: MemberFolder, witnessId: bigint) {
@@ -99,8 +99,8 @@ export class FenceMemory {
   /** Reads what a data directory remembers about a witness. */
   static async load(folder: MemberFolder, witnessId: bigint): Promise<FenceMemory> {
     const memory = new FenceMemory(folder, witnessId);
-    memory.#voidTexts = await readVoidFences(folder);
     memory.#overruledTexts = await readOverruledFences(folder);
+    memory.#ownTexts = await readOwnFences(folder);
 
     const [id, text = ""] = await readLines(folder.disk, memory.#path);
     if (id === memory.#witnessId && isFence(payloadOf(text))) memory.#payload = payloadOf(text);
@@ -116,7 +116,8 @@ export class FenceMemory {
     if (payload === undefined) return undefined;
 
     const text = fenceText(payload);
-    return { payload, isVoid: this.#voidTexts.includes(text), isOverruled: this.#overruledTexts.includes(text) };
+    const isOverruled = this.#overruledTexts.includes(text);
+    return { payload, isVoid: isOverruled || this.#ownTexts.includes(text), isOverruled };
   }
 
   /** Remembers the payload of the witness record if it is a fence. If the disk fails, it is remembered only until the next restart. */

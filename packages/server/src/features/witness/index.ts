@@ -10,6 +10,7 @@ export {
   readVoidFences,
   removeTakeovers,
 } from "./fence-files.ts";
+export { trackForcedReplay } from "./forced-replay.ts";
 export { changeUnlessDegraded } from "./old-witness-change.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";

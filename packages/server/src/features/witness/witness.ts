@@ -6,6 +6,7 @@ import { catchUp, type Member, type Service, type WitnessLink } from "../../memb
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { FenceGuard } from "./fence-guard.ts";
+import { trackForcedReplay } from "./forced-replay.ts";
 import { HolderGuard } from "./holder-guard.ts";
 import { probeStore } from "./probe-store.ts";
 import { WitnessBootstrap } from "./witness-bootstrap.ts";
@@ -61,8 +62,7 @@ export class Witness implements Service {
   readonly #holderGuard: HolderGuard | undefined;
   readonly #fenceGuard: FenceGuard;
   readonly #retirement: WitnessRetirement;
-  /** Whether the member is forcing a new cluster, and may not have applied the removal of the old witness yet. */
-  #isForcing: boolean;
+  readonly #isForcing: () => boolean;
   #isSetting = false;
 
   constructor(member: Member, oldWitnesses: OldWitnessStatus, { open, url }: WitnessOptions = withoutStores) {
@@ -70,7 +70,7 @@ export class Witness implements Service {
     this.#link = member.cluster.witness;
     this.#open = open;
     this.#oldWitnesses = oldWitnesses;
-    this.#isForcing = member.options.forceNewCluster === true;
+    this.#isForcing = trackForcedReplay(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
     if (url !== undefined)
@@ -302,10 +302,10 @@ export class Witness implements Service {
 
   /** Returns the monitor for the current witness setting. If the setting has changed, first closes and replaces the old monitor. */
   #follow(): WitnessMonitor | undefined {
-    // A forced start has left the old witness behind. Consulting it during the replay could stop the member as an outdated holder.
-    this.#isForcing &&= this.#member.leaderId === 0n;
     const link = this.#link;
-    const setting = this.#isForcing ? undefined : link?.setting;
+
+    // A forced start has left the old witness behind. Consulting it during the replay could stop the member as an outdated holder.
+    const setting = this.#isForcing() ? undefined : link?.setting;
     if (setting?.id === this.#monitor?.setting.id) return this.#monitor;
     this.#monitor?.close();
     this.#monitor = link && setting && new WitnessMonitor(this.#member, { setting, link, open: this.#open });
