@@ -5,7 +5,15 @@ import { formatId, requestRejoin } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { dataDir } from "../operations/volume.ts";
-import { allWait, copyOn, grownRecovery, keepData, partitionedSites, problemsAt } from "./witness-site.ts";
+import {
+  abandonedWithLateMember,
+  allWait,
+  copyOn,
+  grownRecovery,
+  keepData,
+  partitionedSites,
+  problemsAt,
+} from "./witness-site.ts";
 
 const overruled = /automatic action .*overrule-fence/;
 
@@ -80,11 +88,7 @@ test("rejoin --keep-data on a minority of an abandoned recovery leaves the old c
 });
 
 test("a member that was down while its cluster overruled the abandonment does not wait, and neither does a new one", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
-  const [, early, late] = recovered as [Machine, Machine, Machine];
-  late.stop();
-  await keepData(majority);
-  await allWait(site, [survivor, early], "abandoned");
+  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember();
   await keepData([survivor, early]);
   await allWait(site, majority);
 

@@ -109,6 +109,21 @@ export async function grownRecovery() {
   return { site, leader, survivor, majority, recovered: await grow(site, survivor) };
 }
 
+/**
+ * Returns a `grownRecovery` that the old majority has given up. `survivor` and `early` wait as `abandoned`, and `late` was stopped
+ * before it could notice.
+ */
+export async function abandonedWithLateMember() {
+  const cluster = await grownRecovery();
+  const { site, survivor, majority, recovered } = cluster;
+  const [, early, late] = recovered as [Machine, Machine, Machine];
+
+  late.stop();
+  await keepData(majority);
+  await allWait(site, [survivor, early], "abandoned");
+  return { ...cluster, early, late };
+}
+
 /** Returns the messages of the problems that the members of a machine's cluster report to `doctor`. */
 export async function problemsAt(site: RecoverySite, { member }: Machine): Promise<string> {
   const { members } = await site.finish(member!.doctor.examine());

@@ -8,6 +8,7 @@ import { witnessUrl } from "../operations/shared-storage.ts";
 import { Terminal } from "../operations/terminal.ts";
 import { RecoverySite } from "./recovery-site.ts";
 import {
+  abandonedWithLateMember,
   allWait,
   copyOn,
   grownRecovery,
@@ -74,11 +75,7 @@ test("a restart repeats a pause that has not ended, but not one that has", async
 });
 
 test("a member that was down during rejoin --keep-data cannot write through the leader before the other side has stopped", async () => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
-  const [, early, late] = recovered as [Machine, Machine, Machine];
-  late.stop();
-  await keepData(majority);
-  await allWait(site, [survivor, early], "abandoned");
+  const { site, survivor, majority, early, late } = await abandonedWithLateMember();
 
   await keepData([survivor, early]);
   await site.logged(/automatic action .*fence-witness/);
@@ -167,11 +164,7 @@ test("a recovery that has found a rival commits only when that has stopped, even
 });
 
 test("a member that was down during rejoin --keep-data keeps the pause when it becomes the leader", async (t) => {
-  const { site, survivor, majority, recovered } = await grownRecovery();
-  const [, early, late] = recovered as [Machine, Machine, Machine];
-  late.stop();
-  await keepData(majority);
-  await allWait(site, [survivor, early], "abandoned");
+  const { site, survivor, majority, recovered, early, late } = await abandonedWithLateMember();
 
   // It cannot read the witness, and the others cannot write to it.
   site.world.storage.cutOff.add(late.host);
