@@ -73,6 +73,7 @@ export {
   type EndpointResult,
   examinationMsMax,
   findSplit,
+  quarantineOf,
   shellWord,
   waitingProblem,
 } from "./features/doctor/index.ts";

@@ -166,6 +166,7 @@ export interface ExaminedMember {
   report: MemberReport | undefined;
   clock: ClockOffset | undefined;
   waiting: Problem | undefined;
+  quarantine: Quarantine | undefined;
 }
 
 export function createExaminedMember(init: Partial<ExaminedMember> = {}): ExaminedMember {
@@ -179,6 +180,7 @@ export function createExaminedMember(init: Partial<ExaminedMember> = {}): Examin
     report: init.report,
     clock: init.clock,
     waiting: init.waiting,
+    quarantine: init.quarantine,
   };
 }
 
@@ -193,11 +195,13 @@ export function sizeExaminedMember(message: ExaminedMember): number {
   { const v = message.report; if (v !== undefined) { const n = sizeMemberReport(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.clock; if (v !== undefined) { const n = sizeClockOffset(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.waiting; if (v !== undefined) { const n = sizeProblem(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.quarantine; if (v !== undefined) { const n = sizeQuarantine(v); size += 1 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeExaminedMember(message: ExaminedMember, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.quarantine; if (v !== undefined) { const q = p; p = writeQuarantine(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 82; } }
   { const v = message.waiting; if (v !== undefined) { const q = p; p = writeProblem(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 74; } }
   { const v = message.clock; if (v !== undefined) { const q = p; p = writeClockOffset(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
   { const v = message.report; if (v !== undefined) { const q = p; p = writeMemberReport(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
@@ -220,6 +224,7 @@ export function readExaminedMember(r: Reader, end: number): ExaminedMember {
   let report: MemberReport | undefined = undefined;
   let clock: ClockOffset | undefined = undefined;
   let waiting: Problem | undefined = undefined;
+  let quarantine: Quarantine | undefined = undefined;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -232,10 +237,11 @@ export function readExaminedMember(r: Reader, end: number): ExaminedMember {
       case 58: report = readMemberReport(r, enter(r, end), report); leave(r); break;
       case 66: clock = readClockOffset(r, enter(r, end), clock); leave(r); break;
       case 74: waiting = readProblem(r, enter(r, end), waiting); leave(r); break;
+      case 82: quarantine = readQuarantine(r, enter(r, end), quarantine); leave(r); break;
       default: skipField(r, tag, { end, type: ExaminedMember });
     }
   }
-  return { id, name, peerUrls, clientUrls, isLearner, error, report, clock, waiting, };
+  return { id, name, peerUrls, clientUrls, isLearner, error, report, clock, waiting, quarantine, };
 }
 
 /** Codec of doctorpb.ExaminedMember. */
@@ -249,6 +255,7 @@ export const ExaminedMember: Codec<ExaminedMember> = defineMessage<ExaminedMembe
   { number: 7, protoName: "report", localName: "report", goName: "Report", type: "message", repeated: false, packed: false, presence: "implicit", message: () => MemberReport },
   { number: 8, protoName: "clock", localName: "clock", goName: "Clock", type: "message", repeated: false, packed: false, presence: "implicit", message: () => ClockOffset },
   { number: 9, protoName: "waiting", localName: "waiting", goName: "Waiting", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Problem },
+  { number: 10, protoName: "quarantine", localName: "quarantine", goName: "Quarantine", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Quarantine },
 ], { create: createExaminedMember, size: sizeExaminedMember, write: writeExaminedMember, read: readExaminedMember });
 
 /** Message doctorpb.ClockOffset. */
@@ -1000,3 +1007,57 @@ export const Problem: Codec<Problem> = defineMessage<Problem>("doctorpb.Problem"
   { number: 3, protoName: "is_critical", localName: "isCritical", goName: "IsCritical", type: "bool", repeated: false, packed: false, presence: "implicit" },
   { number: 4, protoName: "loses", localName: "loses", goName: "Loses", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createProblem, size: sizeProblem, write: writeProblem, read: readProblem });
+
+/** Message doctorpb.Quarantine. */
+export interface Quarantine {
+  code: string;
+  dataDir: string;
+  walDir: string;
+}
+
+export function createQuarantine(init: Partial<Quarantine> = {}): Quarantine {
+  return {
+    code: init.code ?? "",
+    dataDir: init.dataDir ?? "",
+    walDir: init.walDir ?? "",
+  };
+}
+
+export function sizeQuarantine(message: Quarantine): number {
+  let size = 0;
+  { const v = message.code; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.dataDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.walDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  return size;
+}
+
+export function writeQuarantine(message: Quarantine, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.walDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
+  { const v = message.dataDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
+  { const v = message.code; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readQuarantine(r: Reader, end: number, base?: Quarantine): Quarantine {
+  let code: string = base === undefined ? "" : base.code;
+  let dataDir: string = base === undefined ? "" : base.dataDir;
+  let walDir: string = base === undefined ? "" : base.walDir;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: code = readString(r, end); break;
+      case 18: dataDir = readString(r, end); break;
+      case 26: walDir = readString(r, end); break;
+      default: skipField(r, tag, { end, type: Quarantine });
+    }
+  }
+  return { code, dataDir, walDir, };
+}
+
+/** Codec of doctorpb.Quarantine. */
+export const Quarantine: Codec<Quarantine> = defineMessage<Quarantine>("doctorpb.Quarantine", [
+  { number: 1, protoName: "code", localName: "code", goName: "Code", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "data_dir", localName: "dataDir", goName: "DataDir", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "wal_dir", localName: "walDir", goName: "WalDir", type: "string", repeated: false, packed: false, presence: "implicit" },
+], { create: createQuarantine, size: sizeQuarantine, write: writeQuarantine, read: readQuarantine });

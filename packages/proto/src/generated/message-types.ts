@@ -42,6 +42,7 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   doctorpb.Certificate,
   doctorpb.Space,
   doctorpb.Problem,
+  doctorpb.Quarantine,
   etcdserverpb.ResponseHeader,
   etcdserverpb.RangeRequest,
   etcdserverpb.RangeResponse,

@@ -14,7 +14,7 @@ export interface Consultation {
 }
 
 /** The kinds of action advised by `doctor` that change nothing in the cluster. */
-const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData"];
+const readOnlyKinds: readonly string[] = ["inspect", "shell", "saveSnapshot", "archiveData", "exportData"];
 
 /** Runs the commands that a diagnosis advises, skipping read-only ones. Ignores any condition that the advice puts on a command. */
 export async function followAdvice(

@@ -59,3 +59,19 @@ test("doctor is critical if a recovered member serves, while members that cannot
   assert.match(output, /^CRITICAL: The cluster tolerates 0 failures/);
   assert.equal(code, 2);
 });
+
+test("doctor advises to export a waiting member that it finds only at its peer URL", async () => {
+  const { site, leader, survivor, majority } = await partitionedSites();
+  await site.recover(survivor, { acceptsLoss: true });
+  await site.startAlone(survivor);
+  await allWait(site, majority);
+  await keepData([leader]);
+  await site.until(() => leader.process?.isListening === true);
+
+  const { output } = await new Terminal(site.world).etcdctlAt([leader], ["doctor"]);
+  for (const { name } of majority.filter((one) => one !== leader))
+    assert.match(
+      output,
+      new RegExp(`^ +etcdutl export --data-dir /data --snapshot history-${name}.* # on ${name}$`, "m"),
+    );
+});

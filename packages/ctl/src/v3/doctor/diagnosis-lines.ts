@@ -18,11 +18,14 @@ export function diagnosisLines({ status, summary, findings, members, unchecked, 
   return lines.map(printable);
 }
 
-/** Yields the lines of the findings. Each suggested command appears once, because some fail when they are repeated. */
+/**
+ * Yields the lines of the findings. Each suggested command appears once, because some fail when they are repeated. An alternative
+ * is a shell comment, so that pasting all lines does not run it.
+ */
 function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
   const printed = new Set<string>();
 
-  for (const { severity, check, message, advice } of findings) {
+  for (const { severity, check, message, advice, alternatives = [] } of findings) {
     yield "";
     yield `${severity} (${check}): ${message}`;
 
@@ -31,6 +34,11 @@ function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
       printed.add(command);
       yield loses === "" ? "    # Loses no data:" : `    # Can lose ${loses}:`;
       yield `    ${command}`;
+    }
+
+    for (const { command, loses } of alternatives) {
+      yield `    # Or instead, which can lose ${loses}:`;
+      yield `    # ${command}`;
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 import { EtcdError, services } from "@etcd-ts/client";
 import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
-import { catchUpMsMax, type EndpointResult, examinationMsMax, waitingProblem } from "@etcd-ts/server";
+import { catchUpMsMax, type EndpointResult, examinationMsMax, quarantineOf, waitingProblem } from "@etcd-ts/server";
 import type { Session } from "../session.ts";
 import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
 import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
@@ -68,18 +68,19 @@ async function checkLogin(session: Session, given: readonly Contact[]): Promise<
 }
 
 /**
- * Returns the reason why a server is waiting for an operator, or undefined if it is not. A waiting server does not serve gRPC, so
- * this reads `/readyz`.
+ * Returns the reason why a server is waiting for an operator, and its quarantine. Both are unset if it is not waiting. A waiting
+ * server does not serve gRPC, so this reads `/readyz`.
  */
-async function waitingAt(session: Session, endpoint: string): Promise<doctorpb.Problem | undefined> {
+async function waitingAt(session: Session, endpoint: string): Promise<Pick<EndpointResult, "waiting" | "quarantine">> {
   const page = await timedPage(session, { endpoint, path: "/readyz" });
-  if (page?.status !== 503) return undefined;
+  if (page?.status !== 503) return {};
 
   try {
-    return waitingProblem((JSON.parse(page.text) as { waiting?: unknown }).waiting);
+    const { waiting } = JSON.parse(page.text) as { waiting?: unknown };
+    return { waiting: waitingProblem(waiting), quarantine: quarantineOf(waiting) };
   } catch {
     // A member that is merely not ready responds with plain text, not JSON.
-    return undefined;
+    return {};
   }
 }
 
@@ -106,7 +107,7 @@ class Examiner {
   async resultAt(contact: Contact): Promise<EndpointResult> {
     const { endpoint } = contact;
     if (!isReached(contact))
-      return { endpoint, error: reasonOf(contact.error), waiting: await waitingAt(this.#session, endpoint) };
+      return { endpoint, error: reasonOf(contact.error), ...(await waitingAt(this.#session, endpoint)) };
 
     const identity = {
       endpoint,

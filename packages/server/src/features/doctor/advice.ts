@@ -16,6 +16,10 @@ export type Action =
   | { readonly kind: "compact"; readonly revision: number }
   | { readonly kind: "defragment" | "disarmAlarms" }
   | { readonly kind: "saveSnapshot"; readonly file: string }
+  /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
+  | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
+  /** Ends a quarantine: the member sets its data aside, or starts on it. */
+  | { readonly kind: "rejoin" | "keepData"; readonly dataDir: string }
   | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
 
 /** The directories of one member. `walDir` is empty without `--wal-dir`. */
@@ -124,10 +128,16 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
       return `${etcdctl} snapshot save ${unusedName(action.file)}`;
     case "archiveData":
       return `tar -czf ${unusedName("last-data.tar.gz")} -- ${quoted([action.dataDir, action.walDir].filter(Boolean))}`;
+    case "exportData":
+      return `${quoted(etcdutlWords("export", action))} --snapshot ${unusedName(action.file)}`;
+    case "rejoin":
+      return quoted(etcdutlWords("rejoin", action));
+    case "keepData":
+      return quoted([...etcdutlWords("rejoin", action), "--keep-data"]);
     case "planRecovery":
-      return quoted([...recoveryWords(action), "--dry-run"]);
+      return quoted([...etcdutlWords("recover-quorum", action), "--dry-run"]);
     case "recoverQuorum":
-      return quoted(recoveryWords(action));
+      return quoted(etcdutlWords("recover-quorum", action));
   }
 }
 
@@ -140,8 +150,8 @@ function unusedName(file: string): string {
   return `${shellWord(file.slice(0, dot))}$(test -e ${shellWord(file)} && date +-%s)${shellWord(file.slice(dot))}`;
 }
 
-function recoveryWords({ dataDir, walDir }: MemberFiles): string[] {
-  return ["etcdutl", "recover-quorum", "--data-dir", dataDir, ...(walDir ? ["--wal-dir", walDir] : [])];
+function etcdutlWords(subcommand: string, { dataDir, walDir }: { dataDir: string; walDir?: string }): string[] {
+  return ["etcdutl", subcommand, "--data-dir", dataDir, ...(walDir ? ["--wal-dir", walDir] : [])];
 }
 
 /** Returns the flag for a longer timeout, because a command on a large store takes longer than the default of five seconds. */
@@ -157,6 +167,10 @@ function lossOf(action: Action): string {
       return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
       return "every write that only the other members have";
+    case "rejoin":
+      return "every write that only the waiting members have";
+    case "keepData":
+      return "every write that only the other cluster has";
     case "reported":
       return action.loses;
     case "inspect":
@@ -167,6 +181,7 @@ function lossOf(action: Action): string {
     case "disarmAlarms":
     case "saveSnapshot":
     case "archiveData":
+    case "exportData":
     case "planRecovery":
       return "";
   }

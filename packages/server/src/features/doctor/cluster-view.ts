@@ -15,6 +15,8 @@ export interface EndpointResult {
   readonly error?: string | undefined;
   /** Set if the endpoint did not respond because its server is waiting for an operator: the problem that the operator must resolve. */
   readonly waiting?: doctorpb.Problem | undefined;
+  /** Set if that server waits with a quarantined data directory. */
+  readonly quarantine?: doctorpb.Quarantine | undefined;
   readonly clusterId?: bigint | undefined;
   readonly memberId?: bigint | undefined;
   /** The cluster as the member at this endpoint sees it. */

@@ -5,7 +5,7 @@ import { backuppb, doctorpb, witnesspb } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { plainAccess } from "./advice.ts";
 import { diagnose, diagnoseEndpoints } from "./diagnose.ts";
-import { waitingProblem } from "./waiting-problem.ts";
+import { quarantineOf, waitingProblem } from "./waiting-problem.ts";
 
 type Member = doctorpb.ExaminedMember;
 
@@ -222,6 +222,39 @@ test("a server that waits with another history is critical, even if its command 
 
   for (const code of ["generation", "fenced", "abandoned", "diverged"]) assert.equal(severityOf(code), "critical");
   for (const code of ["removed", "copy", "reverted"]) assert.equal(severityOf(code), "warning");
+});
+
+/** Returns the result at the endpoint of a quarantined server, which suggests to rejoin if `loses` is not empty. */
+function quarantinedAt(endpoint: string, { code, loses }: { code: string; loses: string }) {
+  const command = loses === "" ? "etcdutl recover-quorum --dry-run" : "etcdutl rejoin";
+  const report = { code, reason: "r", command, loses, directories: { dataDir: "/my data", walDir: "/wal" } };
+  return { endpoint, error: "closed", waiting: waitingProblem(report), quarantine: quarantineOf(report) };
+}
+
+test("the advice for a waiting member saves its history first, and offers only the choices that its cause allows", () => {
+  const kindsFor = (code: string, loses: string) => {
+    const [finding] = diagnoseEndpoints([resultAt(1, healthy), quarantinedAt("m4:2379", { code, loses })]).findings;
+    const { advice, alternatives = [] } = finding!;
+    assert.ok(alternatives.every((one) => one.loses !== "" && one.condition !== undefined));
+    return [advice, alternatives].map((steps) => steps.map(({ action }) => action.kind).join());
+  };
+
+  for (const code of ["generation", "fenced", "abandoned"]) {
+    assert.deepEqual(kindsFor(code, "writes"), ["exportData,reported", "keepData"]);
+    assert.deepEqual(kindsFor(code, ""), ["exportData,reported", "rejoin,keepData"]);
+  }
+  assert.deepEqual(kindsFor("diverged", "writes"), ["exportData,reported", ""]);
+  assert.deepEqual(kindsFor("second-cluster", "keys"), ["exportData,reported", ""]);
+  assert.deepEqual(kindsFor("reverted", ""), ["reported", ""]);
+});
+
+test("if all endpoints wait with their own history, the only commands export each one to its own file", () => {
+  const results = ["a:2379", "b:2379"].map((endpoint) => quarantinedAt(endpoint, { code: "fenced", loses: "writes" }));
+  const commands = diagnoseEndpoints(results).findings.flatMap((finding) => finding.commands);
+
+  assert.equal(commands.length, 2);
+  assert.match(commands[0]!, /^etcdutl export --data-dir '\/my data' --wal-dir \/wal --snapshot history-a-2379\$/);
+  assert.match(commands[1]!, /--snapshot history-b-2379\$/);
 });
 
 test("a member's own report is preferred to a copy that was relayed by a member of an earlier release", () => {

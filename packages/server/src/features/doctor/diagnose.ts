@@ -5,7 +5,7 @@
  * members have failed. With skipped checks, it still means that an entry committed through at least one endpoint.
  */
 import { formatId } from "../../state/membership/index.ts";
-import { type Access, type Destination, plainAccess, renderStep } from "./advice.ts";
+import { type Access, type Destination, plainAccess, renderStep, type Step } from "./advice.ts";
 import { type Availability, availabilityOf } from "./availability.ts";
 import { type ClusterView, type EndpointResult, type Examined, viewOf } from "./cluster-view.ts";
 import { checkCertificates, checkClocks, checkSettings } from "./configuration-checks.ts";
@@ -90,7 +90,7 @@ export function diagnoseEndpoints(results: readonly EndpointResult[], options: D
 
 function diagnoseSilence(results: readonly EndpointResult[], { access = plainAccess }: DiagnosisOptions): Diagnosis {
   const destination = { access, endpoints: results.map(({ endpoint }) => endpoint) };
-  const findings = [...checkWaiting({ members: [], results })].map((fault) => findingOf(fault, destination));
+  const faults = [...checkWaiting({ members: [], results })];
 
   // After two separate quorum recoveries, each side waits because of the other. Running the suggested command on both would leave no
   // member with data.
@@ -98,11 +98,14 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
       "If there is none, run etcdutl recover-quorum on the member whose history you keep, and then doctor again.";
-    return {
-      ...bareDiagnosis("critical", summary),
-      findings: findings.map((one) => ({ ...one, advice: [], commands: [] })),
-    };
+    const findings = faults.map((fault) => {
+      const steps = fault.steps.filter(({ action }) => action.kind === "exportData");
+      return findingOf({ ...fault, steps, alternatives: [] }, destination);
+    });
+    return { ...bareDiagnosis("critical", summary), findings };
   }
+
+  const findings = faults.map((fault) => findingOf(fault, destination));
   if (findings.length > 0) return { ...bareDiagnosis("critical", "No endpoint serves clients."), findings };
 
   if (results.some(({ memberId }) => memberId !== undefined))
@@ -180,9 +183,12 @@ function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
   ];
 }
 
-function findingOf({ check, severity, message, steps }: Fault, destination: Destination): Finding {
-  const advice = steps.map((step) => renderStep(step, destination));
-  return { check, severity, message, advice, commands: advice.map(({ command }) => command) };
+function findingOf({ check, severity, message, steps, alternatives = [] }: Fault, destination: Destination): Finding {
+  const render = (step: Step) => renderStep(step, destination);
+  const advice = steps.map(render);
+
+  const finding = { check, severity, message, advice, commands: advice.map(({ command }) => command) };
+  return alternatives.length === 0 ? finding : { ...finding, alternatives: alternatives.map(render) };
 }
 
 /** Returns the endpoints for the recommended commands: the operator's working endpoints, or else the voters' advertised client URLs. */

@@ -10,7 +10,7 @@ import { alarmName } from "../../state/alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import { requestStatus } from "../joining/index.ts";
 import { type CheckName, catchUpMsMax, reportMsMax } from "./finding.ts";
-import { strandedProblem, waitingProblem } from "./waiting-problem.ts";
+import { quarantineOf, strandedProblem, waitingProblem } from "./waiting-problem.ts";
 
 const doctorSection = { name: "doctor", olderPath: "/raft/doctor", codec: doctorpb.MemberReport };
 const pollMs = 20;
@@ -102,21 +102,22 @@ export class Doctor {
     } catch (error) {
       // Log the error, because the examination carries only its message, and the stack trace of a bug would otherwise be lost.
       log.debug("doctor could not examine a member", { member: name, error });
-      return { ...known, error: (error as Error).message || "no response", waiting: await this.#waitingAt(peerUrls) };
+      return { ...known, error: (error as Error).message || "no response", ...(await this.#waitingAt(peerUrls)) };
     }
   }
 
   /**
-   * Resolves with the reason why the server at these URLs is waiting for an operator; undefined if it is not waiting or does not
-   * respond.
+   * Resolves with the reason why the server at these URLs is waiting for an operator, and with its quarantine. Both are unset
+   * if it is not waiting or does not respond.
    */
-  async #waitingAt([url]: readonly string[]): Promise<doctorpb.Problem | undefined> {
-    if (url === undefined || this.#peerClient === undefined) return undefined;
+  async #waitingAt([url]: readonly string[]): Promise<Partial<doctorpb.ExaminedMember>> {
+    if (url === undefined || this.#peerClient === undefined) return {};
 
     const request = requestStatus(this.#peerClient, { url, requester: {} });
     const status = (await within(this.#member.ports.clock, waitingMsMax, request))?.status;
     const isStranded = status?.state === "empty" && this.#member.leaderId === 0n;
-    return waitingProblem(status?.waiting) ?? (isStranded ? strandedProblem : undefined);
+    const waiting = waitingProblem(status?.waiting) ?? (isStranded ? strandedProblem : undefined);
+    return { waiting, quarantine: quarantineOf(status?.waiting) };
   }
 
   #runChecks(): Promise<Facts[]> {

@@ -40,11 +40,14 @@ export interface Finding {
   readonly advice: readonly Advice[];
   /** The shell commands of `advice`. */
   readonly commands: readonly string[];
+  /** Other ways to resolve the problem. Each excludes the others and the last step of `advice`, so none is in `commands`. */
+  readonly alternatives?: readonly Advice[];
 }
 
 /** A finding as a check returns it, before its steps are turned into commands. */
 export interface Fault extends Pick<Finding, "check" | "severity" | "message"> {
   readonly steps: readonly Step[];
+  readonly alternatives?: readonly Step[];
   /** Whether no client's write commits because of it. It is then reported even if its check is skipped. */
   readonly stopsWrites?: boolean;
 }

@@ -12,4 +12,4 @@ export {
   type Finding,
 } from "./finding.ts";
 export { RejoinCheck } from "./rejoin-check.ts";
-export { waitingProblem } from "./waiting-problem.ts";
+export { quarantineOf, waitingProblem } from "./waiting-problem.ts";

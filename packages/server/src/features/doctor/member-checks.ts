@@ -6,6 +6,7 @@ import { availabilityOf, isCut, refusesRequests, troubleOf } from "./availabilit
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { addressOf } from "./endpoint-checks.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
+import { waitingAdvice } from "./waiting-advice.ts";
 
 type Member = doctorpb.ExaminedMember;
 
@@ -64,14 +65,16 @@ export function* checkProblems({ members }: ClusterView): Iterable<Fault> {
 
 /** Finds the servers that wait for an operator, whether a peer or an endpoint has seen them. */
 export function* checkWaiting({ members, results }: Pick<ClusterView, "members" | "results">): Iterable<Fault> {
-  const ofMembers = members.map((member) => ({ name: nameOf(member), waiting: member.waiting }));
+  const ofMembers = members.map((member) => ({ ...member, name: nameOf(member) }));
   const ofEndpoints = results
     .filter(({ waiting }) => !members.some((member) => isSameWait(member.waiting, waiting)))
-    .map(({ endpoint, waiting }) => ({ name: endpoint, waiting }));
+    .map((result) => ({ ...result, name: result.endpoint }));
 
-  for (const { name, waiting } of [...ofMembers, ...ofEndpoints]) {
+  for (const { name, waiting, quarantine } of [...ofMembers, ...ofEndpoints]) {
     if (waiting === undefined) continue;
-    yield { ...faultOf(waiting, name), message: `${name} waits for an operator: ${waiting.message}` };
+
+    const advice = waitingAdvice(waiting, { host: name, quarantine, suggested: stepOf(waiting, name) });
+    yield { ...faultOf(waiting, name), ...advice, message: `${name} waits for an operator: ${waiting.message}` };
   }
 }
 
@@ -79,14 +82,17 @@ function isSameWait(left: doctorpb.Problem | undefined, right: doctorpb.Problem 
   return left?.message === right?.message && left?.command === right?.command;
 }
 
-function faultOf({ message, command, loses, isCritical }: doctorpb.Problem, name: string): Fault {
-  const step: Step = {
+function faultOf(problem: doctorpb.Problem, name: string): Fault {
+  const severity = problem.isCritical ? "critical" : "warning";
+  return { check: "members", severity, message: `${name}: ${problem.message}`, steps: [stepOf(problem, name)] };
+}
+
+function stepOf({ command, loses }: doctorpb.Problem, name: string): Step {
+  return {
     action: { kind: "reported", line: command || "etcdctl doctor", loses: loses ?? "" },
     ...(command !== "" && !command.startsWith("etcdctl ") && { host: name }),
     ...(loses && { condition: "you accept the loss" }),
   };
-  const severity = isCritical ? "critical" : "warning";
-  return { check: "members", severity, message: `${name}: ${message}`, steps: [step] };
 }
 
 /** Finds learners that are unreachable or lagging, and learners that have caught up but have not been promoted. */

@@ -2,8 +2,10 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { decodeWaitingReport } from "../joining/index.ts";
 
+/** The causes of a wait after a quorum recovery, in which an operator may keep either history. */
+export const recoveryCodes: readonly string[] = ["generation", "fenced", "abandoned"];
 /** The causes of a wait in which the member may have acknowledged writes that the serving cluster lacks. */
-const otherHistoryCodes: readonly string[] = ["generation", "fenced", "abandoned", "diverged"];
+const otherHistoryCodes: readonly string[] = [...recoveryCodes, "diverged"];
 
 /** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
 export const strandedProblem: doctorpb.Problem = {
@@ -24,5 +26,12 @@ export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   if (report === undefined) return undefined;
 
   const { code, reason, command, loses } = report;
-  return { message: reason, command, loses, isCritical: loses !== "" || otherHistoryCodes.includes(code) };
+  const isCritical = loses !== "" || otherHistoryCodes.includes(code);
+  return { message: reason, command, loses, isCritical };
+}
+
+/** Returns the cause and the directories in a `WaitingReport`; undefined if the value is not a valid report, or has no directories. */
+export function quarantineOf(value: unknown): doctorpb.Quarantine | undefined {
+  const report = decodeWaitingReport(value);
+  return report?.directories && { code: report.code, ...report.directories };
 }
