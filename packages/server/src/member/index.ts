@@ -55,6 +55,7 @@ export { ApplyMonitor } from "./requests/apply-monitor.ts";
 export { BackendQuota, leaseGrantCostBytes, putCostBytes, txnCostBytes } from "./requests/backend-quota.ts";
 export { catchUp } from "./requests/catch-up.ts";
 export { EntryApplier } from "./requests/entry-applier.ts";
+export { commitNoOp } from "./requests/no-op.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
 export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";

@@ -1,6 +1,6 @@
 /** The settings of a member's continuous backup, and the state that the backup's components share. */
 
-import { AlarmAction, AlarmRequest, type Request } from "@etcd-ts/proto";
+import type { Request } from "@etcd-ts/proto";
 import { ended } from "../../lib/ended.ts";
 import type { Member } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
@@ -38,10 +38,4 @@ export function caughtUp(member: Member): Promise<void> {
 /** Proposes a change of the timeline record, and resolves once it is applied. */
 export function proposeRecord(member: Member, request: Request): Promise<void> {
   return ended((done) => member.proposeV2(request, (error) => done(error)));
-}
-
-/** Commits an entry that changes nothing. Alarm GET goes through the log in every etcd release, and no alarm blocks it. */
-export function commitNoOp(member: Member): Promise<void> {
-  const request = AlarmRequest.encode(AlarmRequest.create({ action: AlarmAction.GET }));
-  return ended((done) => member.propose("alarm", request, (error) => done(error)));
 }

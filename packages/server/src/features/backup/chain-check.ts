@@ -111,11 +111,13 @@ export class ChainCheck {
       if (!isArchiveDamage(error)) throw error;
       if (error instanceof ObjectStoreError && error.failure === "wrongKey")
         return { reason: "key change", detail: error.message };
+
+      const isSplit = error instanceof ArchiveDivergenceError;
+      const found = isSplit ? "another history in the backup" : "a damaged backup object";
       if (base.damage === undefined)
-        ports.log.warn("found a damaged backup object; uploading a new snapshot", { error: error.message });
+        ports.log.warn(`found ${found}; uploading a new snapshot`, { error: error.message });
       base.damage = `the newest point cannot be restored: ${error.message}`;
-      if (error instanceof ArchiveDivergenceError)
-        this.#splitIndex = Math.max(checkpoint.index, progress.tail?.index ?? 0);
+      if (isSplit) this.#splitIndex = Math.max(checkpoint.index, progress.tail?.index ?? 0);
 
       this.#scheduleListing(nowMs, intervalsPerList);
       await progress.readAll();

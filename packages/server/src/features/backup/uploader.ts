@@ -1,6 +1,7 @@
 /** The work of the member that uploads: segments, heartbeats, snapshots, retention, and the checks behind the backup's status. */
 
 import { assert, required } from "../../lib/assert.ts";
+import { commitNoOp } from "../../member/index.ts";
 import {
   type ArchivePoint,
   alertTimelines,
@@ -19,7 +20,7 @@ import {
   whyNotDefault,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
-import { type BackupContext, caughtUp, commitNoOp, proposeRecord } from "./backup-context.ts";
+import { type BackupContext, caughtUp, proposeRecord } from "./backup-context.ts";
 import { ChainCheck } from "./chain-check.ts";
 import type { Obstacle, SegmentWriter } from "./segment-writer.ts";
 import { readTimelineRecord, recordTimeline, type TimelineRecord } from "./timeline-record.ts";
@@ -201,7 +202,9 @@ export class Uploader {
     const { problem, checkpoints } = this.#newestHeartbeat;
     if (problem !== (this.#restoreProblem ?? "") || checkpoints !== progress.checkpointsSummary) await this.#beat({});
 
-    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) await this.#replaceCheckpoint();
+    // An idle cluster commits one more entry after a split, so that the other side has none at the index of its next checkpoint.
+    if (state.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
+    if (this.#chain.problem !== undefined && !this.#upkeep.isUploading) this.#upkeep.requestCheckpoint();
     return obstacle;
   }
 
@@ -218,13 +221,6 @@ export class Uploader {
   /** Stops uploading, and aborts a snapshot upload in progress. */
   abort(): void {
     this.#upkeep.abort();
-  }
-
-  /** Requests a new checkpoint. After a split, an idle cluster first commits an entry, so that the other side has none at its index. */
-  async #replaceCheckpoint(): Promise<void> {
-    const { member } = this.#context;
-    if (member.state.store.appliedIndex <= this.#chain.splitIndex) await commitNoOp(member);
-    this.#upkeep.requestCheckpoint();
   }
 
   #missingKey(): Obstacle {

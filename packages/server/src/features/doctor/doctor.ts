@@ -2,9 +2,9 @@
  * Collects the facts for a diagnosis: this member's report, and those of the others over the peer port. It changes no data, needs no
  * quorum, and every wait is bounded. Only `examine`, which requires the role root, writes to the log; a peer's request does not.
  */
-import { AlarmAction, AlarmRequest, AlarmType, doctorpb } from "@etcd-ts/proto";
+import { AlarmType, doctorpb } from "@etcd-ts/proto";
 import { waitMs, within } from "../../lib/wait.ts";
-import { checkAuthor, type Member, memberPaths } from "../../member/index.ts";
+import { checkAuthor, commitNoOp, type Member, memberPaths } from "../../member/index.ts";
 import type { PeerClient } from "../../ports/index.ts";
 import { alarmName } from "../../state/alarm/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
@@ -17,9 +17,6 @@ const pollMs = 20;
 /** The timeout of a check. It is one second less than the timeout of the report, to leave time for sending the report. */
 const checkMsMax = reportMsMax - 1_000;
 const waitingMsMax = 1_000;
-
-/** The request that probes whether entries commit. Alarm GET goes through the log in every etcd release, and no alarm blocks it. */
-const probeRequest = AlarmRequest.encode(AlarmRequest.create({ action: AlarmAction.GET }));
 
 /**
  * `key` is the gRPC metadata key with which a login asks for a diagnosis-only token. That token is issued if the normal login does
@@ -70,8 +67,9 @@ export class Doctor {
     const member = this.#member;
     if (member.cluster.leaders.isMissing && member.leaderId === 0n) return { error: "no leader" };
 
-    const outcome = new Promise<string>((resolve) =>
-      member.propose("alarm", probeRequest, (error) => resolve(error?.message ?? "")),
+    const outcome = commitNoOp(member).then(
+      () => "",
+      (error: Error) => error.message,
     );
     const error = await within(member.ports.clock, catchUpMsMax, outcome);
     return { error: error ?? `no commit within ${catchUpMsMax / 1_000} s` };

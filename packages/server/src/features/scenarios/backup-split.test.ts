@@ -20,11 +20,14 @@ const hourMs = 3_600_000;
 /** An archive that records the operations on its segments. */
 class CountingArchive extends MemoryArchive {
   operations: string[] = [];
+  /** If set, the parts of snapshots are uploaded only after this promise has resolved. */
+  partsHeld: Promise<void> | undefined;
 
   override connect() {
     const store = super.connect();
     store.intercept = async ({ kind, name }, act) => {
       if (name.includes("/segments/")) this.operations.push(kind);
+      if (kind === "put" && name.endsWith(".part")) await this.partsHeld;
       return act();
     };
     return store;
@@ -161,6 +164,27 @@ test("an idle cluster moves past a conflict at its last entry, so that one new s
   await write();
   assert.equal(await idle(), 2);
   assert.equal((await archive.restore()).point.index, index + 2);
+});
+
+test("an idle cluster writes few heartbeats after a split, even if its new snapshot was slow", async () => {
+  const { archive, write, repeat, idle } = await fixture();
+  const { index } = await write(2);
+  await write();
+  await repeat({ first: index, last: index, split: index });
+
+  let release = () => {};
+  archive.partsHeld = new Promise((resolve) => {
+    release = resolve;
+  });
+  await idle();
+  release();
+  await idle();
+
+  const newestNumber = async () => (await archive.timelines())[0]!.heartbeat!.number;
+  const before = await newestNumber();
+  await idle();
+  assert.ok((await newestNumber()) - before < 10);
+  await archive.restore();
 });
 
 for (const laterCount of [0, 2]) {

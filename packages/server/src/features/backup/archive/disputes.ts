@@ -31,7 +31,7 @@ export interface Evidence extends TimelineHead {
 }
 
 /** Whether the segments that hold or continue an index have a given entry there. Segments that cannot be read do not count. */
-export interface Comparison {
+export interface Agreement {
   /** Whether one of them has that entry. */
   readonly isArchived: boolean;
   /** A message that names one with another entry, if there is any. */
@@ -80,7 +80,7 @@ export async function checkUndisputed(checkpoint: CheckpointInfo, source: Timeli
 export async function compareWithSegments(
   { timeline, segments }: Pick<Evidence, "timeline" | "segments">,
   { owner, index, fingerprint }: LastEntry,
-): Promise<Comparison> {
+): Promise<Agreement> {
   const read = intactSegmentsOf(timeline);
   const related = fingerprint ? segments.filter((one) => one.firstIndex - 1 <= index && index <= one.index) : [];
 

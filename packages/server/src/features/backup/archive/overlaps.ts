@@ -1,6 +1,6 @@
 /**
  * Compares segments that have entries in common. After a leader change those entries are equal. If both sides of a split cluster
- * have uploaded, they differ, and the archive does not show which side is right. The uploader and the readers share this
+ * have uploaded, they differ, and a replay would have to choose between them. The uploader and the readers share this
  * comparison, so the uploader replaces the checkpoint whenever a restore of the newest point would be refused.
  */
 

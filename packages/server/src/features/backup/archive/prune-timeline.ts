@@ -4,15 +4,17 @@
  */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
-import { checkParts } from "./checkpoint.ts";
-import { checkUndisputed } from "./disputes.ts";
+import { type CheckpointManifest, checkParts } from "./checkpoint.ts";
+import { compareWithSegments } from "./disputes.ts";
 import { currentTimelines, type TimelineOverview } from "./lineage.ts";
 import { listObjects } from "./list-objects.ts";
-import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
+import { type CheckpointInfo, parseCheckpointName, partsFolder, type SegmentInfo } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
 const uploadMsMax = 24 * 3_600_000;
+/** The number of segments with which a checkpoint is compared before older ones are deleted. */
+const comparedMax = 1_000;
 
 /** The retention window, and the uploads that are known to have failed. */
 export interface Pruning {
@@ -116,21 +118,34 @@ export async function deleteTimeline({ store, path }: Timeline): Promise<number>
   return count;
 }
 
-/** Returns the newest checkpoint that is complete and undisputed. The oldest is not compared, because nothing is deleted for it. */
+/** Returns the newest checkpoint that is complete and agrees with the segments. The oldest is not compared, because nothing is deleted for it. */
 async function newestUsable(
   timeline: Timeline,
   checkpoints: readonly CheckpointInfo[],
 ): Promise<CheckpointInfo | undefined> {
   for (const checkpoint of checkpoints.toReversed()) {
     try {
-      await checkParts(timeline.store, { ...checkpoint, ...(await timeline.manifest(checkpoint)) });
-      if (checkpoint !== checkpoints[0]) await checkUndisputed(checkpoint, { timeline, heartbeat: undefined });
-      return checkpoint;
+      const manifest = await timeline.manifest(checkpoint);
+      await checkParts(timeline.store, { ...checkpoint, ...manifest });
+      if (checkpoint === checkpoints[0] || !(await isContradicted(timeline, { ...checkpoint, ...manifest })))
+        return checkpoint;
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;
     }
   }
   return undefined;
+}
+
+/** Compares a checkpoint with the first segments that end at its index or later. The uploader's own is among them. */
+async function isContradicted(timeline: Timeline, checkpoint: CheckpointInfo & CheckpointManifest): Promise<boolean> {
+  const segments: SegmentInfo[] = [];
+  for await (const segment of timeline.segments(checkpoint.index)) if (segments.push(segment) === comparedMax) break;
+
+  const { contradiction } = await compareWithSegments(
+    { timeline, segments },
+    { ...checkpoint, owner: checkpoint.name },
+  );
+  return contradiction !== undefined;
 }
 
 async function deleteFolder(store: ObjectStore, folder: string): Promise<number> {
