@@ -121,7 +121,7 @@ test("a drill leaves a stopped pair alone, a recovery on a copy stops it, and re
   pair = startPair();
   await Promise.all(pair.map((one) => one.logged("waiting for an operator")));
   for (const node of [first, second])
-    assert.match(await etcdutl("rejoin", node, "--keep-data"), /takes effect only once a majority/);
+    assert.match(await etcdutl("rejoin", node, "--keep-data"), /needs a majority.* the same history/);
   for (const action of ["overrule-fence", "replace-witness"]) await mentions(pair, action);
   await Promise.all(pair.map((one) => one.serving()));
   assert.equal(await etcdctl(first, "--user=root:secret", "get", "key"), "key\nkept\n");

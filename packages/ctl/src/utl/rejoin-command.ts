@@ -31,7 +31,7 @@ export const rejoinCommand: Command<UtlSession> = {
     if (keepsData)
       return shell.out(
         "The member starts on this data. Start it if it is stopped, and keep every rival copy stopped.\n" +
-          "This takes effect only once a majority of its cluster runs again: repeat the command for the other waiting members.\n" +
+          "A cluster needs a majority: repeat the command for the members that wait with the same history, and for no others.\n" +
           "If a witness was the cause, that majority then records the decision there, which stops the cluster with the other history.\n" +
           "Writes are paused until 15 s after that.\n",
       );

@@ -195,6 +195,14 @@ test("a quarantined server causes one finding, with a recovery command and a dat
   }
 });
 
+test("two members that wait for the same reason are both reported, if a peer has seen only one", () => {
+  const waiting = doctorpb.Problem.create({ message: "fenced", command: "etcdutl rejoin", loses: "its data" });
+  const peer = resultAt(1, [member(1), { ...unreachable(2), waiting }, unreachable(3)]);
+
+  const { findings } = diagnoseEndpoints([peer, { endpoint: "m3:2379", error: "closed", waiting }]);
+  assert.equal(findings.filter(({ message }) => message.includes("waits for an operator")).length, 2);
+});
+
 test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);

@@ -68,13 +68,17 @@ function checkThatExplains({ endpoint, error, waiting }: EndpointResult, view: C
   return owner.isLearner ? "learners" : "members";
 }
 
-function ownerOf(endpoint: string, { members }: ClusterView) {
+/** Returns the member that advertises an endpoint, if there is one. */
+export function ownerOf(
+  endpoint: string,
+  { members }: Pick<ClusterView, "members">,
+): ClusterView["members"][number] | undefined {
   return members.find(({ clientUrls }) => clientUrls.map(addressOf).includes(addressOf(endpoint)));
 }
 
 function troubleAt(result: EndpointResult, view: ClusterView): string | undefined {
   const { endpoint, error, waiting, memberId, examination } = result;
-  if (waiting !== undefined) return "leads to a server that waits for an operator. The members check reports why";
+  if (waiting !== undefined) return `leads to a server that waits for an operator: ${waiting.message}`;
 
   if (error !== undefined) {
     const owner = ownerOf(endpoint, view);

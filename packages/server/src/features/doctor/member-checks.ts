@@ -3,8 +3,8 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { availabilityOf, isCut, refusesRequests, troubleOf } from "./availability.ts";
-import { type ClusterView, endpointsOf } from "./cluster-view.ts";
-import { addressOf } from "./endpoint-checks.ts";
+import { type ClusterView, type EndpointResult, endpointsOf } from "./cluster-view.ts";
+import { addressOf, ownerOf } from "./endpoint-checks.ts";
 import { type Fault, nameOf, namesOf, reporting } from "./finding.ts";
 import { waitingAdvice } from "./waiting-advice.ts";
 
@@ -67,7 +67,7 @@ export function* checkProblems({ members }: ClusterView): Iterable<Fault> {
 export function* checkWaiting({ members, results }: Pick<ClusterView, "members" | "results">): Iterable<Fault> {
   const ofMembers = members.map((member) => ({ ...member, name: nameOf(member) }));
   const ofEndpoints = results
-    .filter(({ waiting }) => !members.some((member) => isSameWait(member.waiting, waiting)))
+    .filter((result) => !isSeenByPeer(result, members))
     .map((result) => ({ ...result, name: result.endpoint }));
 
   for (const { name, waiting, quarantine } of [...ofMembers, ...ofEndpoints]) {
@@ -76,6 +76,12 @@ export function* checkWaiting({ members, results }: Pick<ClusterView, "members" 
     const advice = waitingAdvice(waiting, { host: name, quarantine, suggested: stepOf(waiting, name) });
     yield { ...faultOf(waiting, name), ...advice, message: `${name} waits for an operator: ${waiting.message}` };
   }
+}
+
+/** Returns whether a peer has reported the same wait of the server at an endpoint. An unknown address may be that of any member. */
+function isSeenByPeer({ endpoint, waiting }: EndpointResult, members: readonly Member[]): boolean {
+  const owner = ownerOf(endpoint, { members });
+  return (owner === undefined ? members : [owner]).some((member) => isSameWait(member.waiting, waiting));
 }
 
 function isSameWait(left: doctorpb.Problem | undefined, right: doctorpb.Problem | undefined): boolean {

@@ -18,7 +18,7 @@ interface WaitingServer {
 
 const keepsOther = "you keep the history of the other cluster";
 const keepsOwn =
-  "you keep the history of the waiting members, they are a majority, and the other cluster is stopped for good";
+  "you keep this history, a majority of its members has it, and every member with another is stopped for good";
 
 /**
  * Adds the export and the choice between the histories to the step that a waiting server suggests. Adds nothing if the server
