@@ -60,7 +60,7 @@ const removeCommand: Command<Session> = {
   argumentCount: 0,
   async run(session) {
     const { former } = await session.call(services.Witness.Remove, {});
-    session.show({ simple: () => ["Witness removed\n", ...notesOn(former)], json: () => "{}" });
+    session.show({ simple: () => ["Witness removed\n", ...notesOn(former)], json: () => JSON.stringify({ former }) });
   },
 };
 

@@ -118,6 +118,18 @@ for (const words of [["set", witnessUrl], ["remove"]]) {
   });
 }
 
+test("doctor warns of the loss of an old witness that had failed only during its change", async () => {
+  const { site, leader } = await RecoverySite.start({ hasWitness: true });
+  const record = `etcd-witness-${formatId(leader.member!.membership.witness!.id)}/record`;
+  const restore = site.world.storage.hide(record);
+  await site.finish(leader.member!.witness.set(witnessUrl));
+
+  restore();
+  await site.pass(15_000);
+  site.world.storage.hide(record);
+  assert.match(await problemsAt(site, leader), /cannot read the old witness/);
+});
+
 test("doctor warns of an unreadable witness whose change a voter has missed, and offers to forget it once that is back", async () => {
   const { site, leader, follower } = await RecoverySite.start({ hasWitness: true });
   const doctor = async () => (await new Terminal(site.world).etcdctlAt([leader], ["doctor"])).output;

@@ -117,10 +117,10 @@ export class OldWitnessWatch {
     return isReplaced && writePause === undefined ? this.#witness.retirement : undefined;
   }
 
-  /** Whether the witness was already unreadable when an operator changed it with all voters present. That command has reported it. */
+  /** Whether the witness has been unreadable ever since an operator changed it with all voters present. That command has reported it. */
   get #isKnownUnreadable(): boolean {
     const retirement = this.#retirement;
-    return retirement?.wasUnreadable === true && retirement.absentIds.length === 0;
+    return retirement?.wasUnreadable === true && retirement.absentIds.length === 0 && !this.#hasChecked;
   }
 
   /** Whether only a recovery on an older disk image could still fence the witness: every voter that may have missed its change is back. */

@@ -2,7 +2,7 @@
  * Turns the current witness into an old one, which all members keep watching (ADR 0033). That happens when they go on in spite of its
  * fence, and when an operator changes it: a member that has missed the change, or an older disk image, would still fence it.
  *
- * Invariant: the log has the old witness before it has the change that ends its use.
+ * Invariant: a member that serves a change puts the old witness into the log before that change.
  */
 import type { witnesspb } from "@etcd-ts/proto";
 import { isFenced } from "@etcd-ts/raft";

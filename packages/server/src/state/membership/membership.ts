@@ -196,7 +196,7 @@ export class Membership {
     this.#backend.put(buckets.membersRemoved, key, encodeText(formatGeneration(generation)));
   }
 
-  /** The witnesses that quorum recoveries have fenced, in no particular order. A change replaces the object of its witness. */
+  /** The witnesses that quorum recoveries have fenced or may fence, in no particular order. A change replaces the object of its witness. */
   get oldWitnesses(): readonly OldWitness[] {
     return this.#oldWitnesses;
   }

@@ -32,7 +32,7 @@ export interface PendingClaim {
 
 /** The circumstances in which an operator has replaced or removed a witness. */
 export interface Retirement {
-  /** The applied index at that time. */
+  /** The applied index at that time, or that of the snapshot in which a member has found the change. */
   readonly index: number;
   /** The voters that may have missed the change: those that did not respond, or all if that is unknown. */
   readonly absentIds: readonly bigint[];
