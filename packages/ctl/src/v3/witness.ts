@@ -6,7 +6,7 @@ import { EtcdError, services } from "@etcd-ts/client";
 import { etcdError, type witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
-import { Contacts, isReached, type Reached } from "./doctor/contacts.ts";
+import { Contacts, isReached, type Reached } from "./contacts.ts";
 import { helpTitles } from "./help-titles.ts";
 import type { Session } from "./session.ts";
 

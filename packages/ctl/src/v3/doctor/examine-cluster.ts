@@ -5,8 +5,8 @@
 import { EtcdError, services } from "@etcd-ts/client";
 import { AlarmAction, doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { catchUpMsMax, type EndpointResult, examinationMsMax, quarantineOf, waitingProblem } from "@etcd-ts/server";
+import { type Contact, Contacts, isReached, type Reached, reasonOf } from "../contacts.ts";
 import type { Session } from "../session.ts";
-import { type Contact, Contacts, isReached, type Reached, reasonOf } from "./contacts.ts";
 import { probeMember, timedPage, versionsAt } from "./probe-member.ts";
 
 /** Thrown when the cluster cannot be examined at all. */

@@ -3,10 +3,10 @@ import { EtcdError, services } from "@etcd-ts/client";
 import { doctorpb, grpcCodes } from "@etcd-ts/proto";
 import { type CheckName, catchUpMsMax } from "@etcd-ts/server";
 import { bytesOf } from "../../text/index.ts";
+import type { Reached } from "../contacts.ts";
 import { type Sample, samplesOf } from "../member-figures.ts";
 import { pageUrl } from "../page-url.ts";
 import type { Session } from "../session.ts";
-import type { Reached } from "./contacts.ts";
 
 /** The input of `probeMember`: a member, and the endpoint at which it has responded to Status. */
 export interface ProbeTarget {

@@ -1,12 +1,12 @@
 /**
- * The connections of `etcdctl doctor`. It logs in at each endpoint separately, because a token from one endpoint is not valid at another
+ * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token from one endpoint is not valid at another
  * that has no quorum or belongs to another cluster.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo, StatusResponse } from "@etcd-ts/proto";
 import { diagnosticLogin } from "@etcd-ts/server";
-import { errorText } from "../error-text.ts";
-import type { Session } from "../session.ts";
+import { errorText } from "./error-text.ts";
+import type { Session } from "./session.ts";
 
 /** An endpoint that has responded to Status. */
 export interface Reached {
