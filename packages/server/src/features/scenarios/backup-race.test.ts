@@ -9,7 +9,6 @@ import { text } from "../../member/testing/index.ts";
 import { SeededRandom } from "../../ports/testing/index.ts";
 import { isFailure, type MvccStore } from "../../state/mvcc/index.ts";
 import { ArchiveError, type TimelineOverview } from "../backup/archive/index.ts";
-import { parseSegmentName } from "../backup/archive/object-names.ts";
 import type { FullMember } from "../index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
@@ -117,7 +116,8 @@ function keeperOf({ archive, uploads }: Race, { timeline, heartbeat }: TimelineO
   const last = own.findLast(({ object }) => object === newestName);
   if (last === undefined || heartbeat?.notice !== undefined) return undefined;
 
-  const hasKey = ({ object }: { object: string }) => (parseSegmentName(object)?.revision ?? 0) > 1;
+  // A segment that ends at revision 1 has no key.
+  const hasKey = ({ object }: { object: string }) => object.endsWith(".segment") && !object.includes("-r1-");
   return own.some((upload) => upload.side === last.side && hasKey(upload)) ? last.side : undefined;
 }
 
