@@ -111,11 +111,16 @@ export function checkMissedWitnessChange(release: Release, { dir }: Resources): 
       await catchUpBySnapshot(stage, first, upgraded);
       await expectOldWitnesses(first, 2);
 
+      const [, folder] = /^old witness: (\S+)/m.exec((await attemptWitnessCommand(first, "status")).stdout)!;
+      assert.match((await attemptWitnessCommand(second, "forget", folder!)).stderr, /etcd-ts 1.2 or later/);
+      const everyMember = { endpoint: [second, third, first].map(({ endpoint }) => endpoint).join() };
+      await runWitnessCommand(everyMember, "forget", folder!);
+
       for (const member of [third, second]) {
         await supervisor.stop(member);
         await supervisor.start(member, upgraded);
         await serveUnder(stage, member);
-        await expectOldWitnesses(member, 2);
+        await expectOldWitnesses(member, 1);
       }
     },
   });
@@ -144,13 +149,16 @@ async function expectOldWitnesses(member: ClusterMember, count: number): Promise
 }
 
 /** Runs a subcommand of `etcdctl witness`, and returns its output. Rejects unless it exits with 0. */
-async function runWitnessCommand(member: ClusterMember, ...args: string[]): Promise<string> {
+async function runWitnessCommand(member: Pick<ClusterMember, "endpoint">, ...args: string[]): Promise<string> {
   const { code, stdout, stderr } = await attemptWitnessCommand(member, ...args);
   assert.equal(code, 0, stdout + stderr);
   return stdout;
 }
 
-function attemptWitnessCommand({ endpoint }: ClusterMember, ...args: string[]): ReturnType<typeof runProgram> {
+function attemptWitnessCommand(
+  { endpoint }: Pick<ClusterMember, "endpoint">,
+  ...args: string[]
+): ReturnType<typeof runProgram> {
   return runProgram(bin("etcdctl"), ["--endpoints", endpoint, "--user", `root:${rootPassword}`, "witness", ...args]);
 }
 

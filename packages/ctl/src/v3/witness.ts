@@ -3,7 +3,7 @@
  * command.
  */
 import { EtcdError, services } from "@etcd-ts/client";
-import { etcdError, type witnesspb } from "@etcd-ts/proto";
+import { etcdError, grpcCodes, type witnesspb } from "@etcd-ts/proto";
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { Contacts, isReached, type Reached } from "./contacts.ts";
@@ -72,7 +72,7 @@ Make sure first that no member with the other history can start again: it could 
 A majority of the members must be running.`,
   argumentCount: 1,
   async run(session) {
-    await session.call(services.Witness.Forget, { folder: session.args[0]! });
+    await forgetAtUpgradedMember(session, session.args[0]!);
     const text =
       "Old witness forgotten. Keep all members with another history stopped: they could now serve beside this cluster.\n";
     session.show({ simple: () => [text], json: () => "{}" });
@@ -87,6 +87,27 @@ export const witnessCommand: Command<Session> = {
   group: helpTitles.cluster,
   commands: [forgetCommand, removeCommand, setCommand, statusCommand],
 };
+
+/** Calls Forget. Release 1.1 lacks that method, so after its refusal each endpoint is tried in turn. */
+async function forgetAtUpgradedMember(session: Session, folder: string): Promise<void> {
+  const { endpoints } = await session.cluster();
+  const client = await session.client();
+
+  for (const endpoint of [undefined, ...endpoints]) {
+    try {
+      await client.call(
+        services.Witness.Forget,
+        { folder },
+        { timeoutMs: session.timeoutMs, ...(endpoint && { endpoint }) },
+      );
+      return;
+    } catch (error) {
+      if (!(error instanceof EtcdError && error.grpc === grpcCodes.unimplemented)) throw session.failure(error);
+    }
+  }
+
+  throw new ExitError(exitCodes.error, "witness forget needs the endpoint of a member with etcd-ts 1.2 or later");
+}
 
 /** Requests the status. With a password, it logs in as `doctor` does, because an ordinary login needs a quorum. */
 async function statusWithoutQuorum(session: Session): Promise<witnesspb.WitnessStatusResponse> {

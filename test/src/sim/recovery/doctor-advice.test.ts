@@ -35,7 +35,10 @@ test("doctor says that a member is cut off from the leader, instead of blaming t
   const { site, follower } = await RecoverySite.start();
   site.isolate(follower);
   await site.pass(10_000);
-  assert.match((await new Terminal(site.world).etcdctlAt([follower], ["doctor"])).output, /cut off from a leader/);
+
+  const { output } = await new Terminal(site.world).etcdctlAt([follower], ["doctor"]);
+  assert.match(output, /cut off from a leader.*\n.*\n +etcdctl --endpoints \S+,\S+ doctor/);
+  assert.doesNotMatch(output, /A full check needs/);
 });
 
 test("doctor exits with 2 on a member that is cut off, even if the checks that explain why are skipped", async () => {

@@ -18,6 +18,8 @@ export type Action =
   | { readonly kind: "saveSnapshot"; readonly file: string }
   /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
   | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
+  /** Recovers the quorum on a waiting member, in spite of the other history. */
+  | { readonly kind: "overruleRecovery"; readonly dataDir: string; readonly walDir: string }
   /** Ends a quarantine: the member sets its data aside, or starts on it. */
   | { readonly kind: "rejoin" | "keepData"; readonly dataDir: string }
   | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
@@ -134,6 +136,8 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
       return quoted(etcdutlWords("rejoin", action));
     case "keepData":
       return quoted([...etcdutlWords("rejoin", action), "--keep-data"]);
+    case "overruleRecovery":
+      return quoted([...etcdutlWords("recover-quorum", action), "--accept-data-loss"]);
     case "planRecovery":
       return quoted([...etcdutlWords("recover-quorum", action), "--dry-run"]);
     case "recoverQuorum":
@@ -166,6 +170,7 @@ function lossOf(action: Action): string {
     case "removeMember":
       return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
+    case "overruleRecovery":
       return "every write that only the other members have";
     case "rejoin":
       return "every write that only the waiting members have";

@@ -249,7 +249,7 @@ test("the advice for a waiting member saves its history first, and offers only t
 
   for (const code of ["generation", "fenced", "abandoned"]) {
     assert.deepEqual(kindsFor(code, "writes"), ["exportData,reported", "keepData"]);
-    assert.deepEqual(kindsFor(code, ""), ["exportData,reported", "rejoin,keepData"]);
+    assert.deepEqual(kindsFor(code, ""), ["exportData,reported", "rejoin,keepData,overruleRecovery"]);
   }
   assert.deepEqual(kindsFor("diverged", "writes"), ["exportData,reported", ""]);
   assert.deepEqual(kindsFor("second-cluster", "keys"), ["exportData,reported", ""]);

@@ -31,7 +31,8 @@ export function* checkQuorum(view: ClusterView, access: Access): Iterable<Fault>
   } else if (hasLeader && isCutOffFromLeader(view)) {
     const message =
       "The members at these endpoints are cut off from a leader that others follow. Check their peer connections, and run doctor with the endpoints of the others too.";
-    yield { ...critical, message, steps: [inspect("doctor")] };
+    const endpoints = reporting(view.members).flatMap((member) => endpointsOf(view, member));
+    yield { ...critical, message, steps: [{ ...inspect("doctor"), endpoints }] };
   } else if (hasLeader) {
     const message =
       "The cluster has a leader, but a write did not commit in time. Check the disks of the voters, and their connections to the leader.";
