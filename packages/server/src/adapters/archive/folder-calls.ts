@@ -16,6 +16,8 @@ export interface FolderCalls {
   writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
   /** Creates a folder with the permissions `fileMode`, plus an execute bit for each read bit. The parent must exist. */
   makeFolder(path: string, fileMode: number): Promise<void>;
+  /** Gives `path` the owner of `folder`, unless that is root or the file system refuses. */
+  copyOwner(folder: string, path: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
@@ -69,6 +71,11 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
       await fs.mkdir(path, { mode });
       // Preserve an inherited setgid bit, which passes the parent's group on to new files.
       if (fileMode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
+    },
+
+    async copyOwner(folder, path) {
+      const { uid, gid } = await fs.stat(folder);
+      if (uid !== 0) await fs.lchown(path, uid, gid).catch(() => {});
     },
 
     async syncFolder(path) {

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -23,6 +23,21 @@ for (const [query, modes] of [
     assert.deepEqual(["a", "a/b", "a/b/c"].map(modeOf), modes);
   });
 }
+
+test("what root writes belongs to the owner of the folders inside the archive, but not to that of the archive's folder", async (t) => {
+  const root = mkdtempSync(join(tmpdir(), "etcd-folder-"));
+  t.after(() => rmSync(root, { recursive: true, force: true }));
+  const { uid: writer, gid } = statSync(root);
+  const server = writer === 0 ? 65_534 : writer;
+  mkdirSync(join(root, "old"));
+  for (const folder of [root, join(root, "old")]) chownSync(folder, server, gid);
+
+  const store = new FolderStore(parseArchiveUrl(`file://${root}`) as FolderLocation);
+  for (const name of ["old/a/b", "new/c"]) await store.put(name, Uint8Array.of(1));
+
+  const owners = ["old/a", "old/a/b", "new", "new/c"].map((path) => statSync(join(root, path)).uid);
+  assert.deepEqual(owners, [server, server, writer, writer]);
+});
 
 test("after pinFolder(), deleting the last object keeps the folder, and put() fails instead of recreating a pinned folder that is gone", async (t) => {
   const mountPoint = mkdtempSync(join(tmpdir(), "etcd-folder-"));

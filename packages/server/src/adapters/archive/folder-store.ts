@@ -53,6 +53,7 @@ export class FolderStore implements ObjectStore {
       const temporary = `${folder}/.${basename(path)}.${randomBytes(4).toString("hex")}.tmp`;
       try {
         await this.#files.writeFile(temporary, { bytes, mode: this.#mode });
+        await this.#keepOwner(temporary);
         await this.#files.rename(temporary, path);
       } catch (error) {
         await this.#files.removeAll(temporary).catch(() => {});
@@ -133,10 +134,20 @@ export class FolderStore implements ObjectStore {
     await this.#makeFolder(dirname(path));
     try {
       await this.#files.makeFolder(path, this.#mode);
+      await this.#keepOwner(path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     }
     await this.#files.syncFolder(dirname(path));
+  }
+
+  /**
+   * Keeps what root writes readable for the server, which owns the folders inside the archive. The archive's own folder does not count,
+   * because its owner may have no right to the data.
+   */
+  async #keepOwner(path: string): Promise<void> {
+    const folder = dirname(path);
+    if (process.geteuid?.() === 0 && folder.startsWith(`${this.#root}/`)) await this.#files.copyOwner(folder, path);
   }
 
   /** Removes a folder that holds nothing but abandoned temporary files, and returns whether it did. */
