@@ -339,6 +339,7 @@ export interface MemberReport {
   backupKeyFile: string;
   targetVoters: number;
   security: Security | undefined;
+  backupUrl: string;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -375,6 +376,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     backupKeyFile: init.backupKeyFile ?? "",
     targetVoters: init.targetVoters ?? 0,
     security: init.security,
+    backupUrl: init.backupUrl ?? "",
   };
 }
 
@@ -412,11 +414,13 @@ export function sizeMemberReport(message: MemberReport): number {
   { const v = message.backupKeyFile; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.targetVoters; if (v !== 0) { size += 2 + sizeOfVarint32(v); } }
   { const v = message.security; if (v !== undefined) { const n = sizeSecurity(v); size += 2 + sizeOfVarint32(n) + n; } }
+  { const v = message.backupUrl; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.backupUrl; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 138; } }
   { const v = message.security; if (v !== undefined) { const q = p; p = writeSecurity(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 130; } }
   { const v = message.targetVoters; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 1; bytes[--p] = 248; } }
   { const v = message.backupKeyFile; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 1; bytes[--p] = 242; } }
@@ -485,6 +489,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   let backupKeyFile: string = base === undefined ? "" : base.backupKeyFile;
   let targetVoters: number = base === undefined ? 0 : base.targetVoters;
   let security: Security | undefined = base?.security;
+  let backupUrl: string = base === undefined ? "" : base.backupUrl;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -520,10 +525,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 242: backupKeyFile = readString(r, end); break;
       case 248: targetVoters = readUint32(r, end); break;
       case 258: security = readSecurity(r, enter(r, end), security); leave(r); break;
+      case 266: backupUrl = readString(r, end); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -560,6 +566,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 30, protoName: "backup_key_file", localName: "backupKeyFile", goName: "BackupKeyFile", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 31, protoName: "target_voters", localName: "targetVoters", goName: "TargetVoters", type: "uint32", repeated: false, packed: false, presence: "implicit" },
   { number: 32, protoName: "security", localName: "security", goName: "Security", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Security },
+  { number: 33, protoName: "backup_url", localName: "backupUrl", goName: "BackupUrl", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.Security. */

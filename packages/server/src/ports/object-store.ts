@@ -37,6 +37,8 @@ export class ObjectStoreError extends Error {
 export interface ObjectStore {
   /** The location of the object store, for use in log and error messages. It contains no credentials. */
   readonly url: string;
+  /** The URL with its options, such as an endpoint, for commands that an operator pastes. Default: `url`. */
+  readonly fullUrl?: string | undefined;
   /** Stores an object durably and atomically. A call that rejects may still have stored it. Do not modify `bytes` afterwards. */
   put(name: string, bytes: Uint8Array): Promise<void>;
   /** Returns the content of an object. The caller owns the returned array. */

@@ -21,7 +21,7 @@ export async function openArchive({ url, keyFile, dataDir }: ArchiveAccess): Pro
   const location = parseArchiveUrl(url);
   const keys = keyFile === undefined ? { keys: [] } : await readKeyFiles(keyFile);
   const { SealedStore } = await import("./sealed-store.ts");
-  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), keys);
+  if (location.kind === "folder") return new SealedStore(new FolderStore(location, dataDir), keys, url);
   const { S3Store } = await import("./s3-store.ts");
-  return new SealedStore(await S3Store.open(location), keys);
+  return new SealedStore(await S3Store.open(location), keys, url);
 }

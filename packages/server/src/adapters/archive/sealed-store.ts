@@ -36,13 +36,15 @@ export interface ArchiveKeys {
 /** Wraps a store: `put` compresses, encrypts and checksums an object, and `get` reverses that. Listings report the stored sizes. */
 export class SealedStore implements ObjectStore {
   readonly url: string;
+  readonly fullUrl: string | undefined;
   readonly pinFolder: ObjectStore["pinFolder"];
   readonly #inner: ObjectStore;
   readonly #source: ArchiveKeys;
   #keys: ReadonlyMap<string, Uint8Array>;
 
-  constructor(inner: ObjectStore, source: ArchiveKeys) {
+  constructor(inner: ObjectStore, source: ArchiveKeys, fullUrl?: string) {
     this.url = inner.url;
+    this.fullUrl = fullUrl;
     this.pinFolder = inner.pinFolder?.bind(inner);
     this.#inner = inner;
     this.#source = source;

@@ -37,6 +37,7 @@ export function localFacts(config: ServerConfig, sources: FactSources): Partial<
     problems: [...problemsOf(config, sources)].map((problem) => doctorpb.Problem.create(problem)),
     dataDir: absolutePath(config.dataDir),
     walDir: absolutePath(config.walDir),
+    backupUrl: config.backup?.url ?? "",
     backupKeyFile: absolutePath(config.backup?.keyFile),
   };
 }

@@ -203,6 +203,12 @@ test("two members that wait for the same reason are both reported, if a peer has
   assert.equal(findings.filter(({ message }) => message.includes("waits for an operator")).length, 2);
 });
 
+test("the command that verifies a failing backup has the options of its URL, and its timeline", () => {
+  const backup = backuppb.BackupStatusResponse.create({ url: "s3://b", timeline: "1/2", error: "it has forked" });
+  const [finding] = examine(member(1, { backup, backupUrl: "s3://b?endpoint=http://h" })).findings;
+  assert.match(finding!.commands[1]!, /^etcdutl snapshot verify 's3:\/\/b\?endpoint=http:\/\/h' --timeline 1\/2 /);
+});
+
 test("a member's name cannot inject shell code through the comment of a suggested command", () => {
   const { commands } = examine(member(1), member(2), { ...unreachable(3), name: "x\n$(id);" }).findings[0]!;
   assert.match(commands[1]!, /member remove 3 {2}# [\w ]+$/);

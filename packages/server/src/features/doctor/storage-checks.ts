@@ -123,14 +123,15 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
 
 /** Returns the steps that inspect a backup. The archive is read on the member's host, which has its credentials, key and mount. */
 function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] {
-  const { backupKeyFile } = member.report;
+  const { backup, backupUrl, backupKeyFile } = member.report;
+  const timeline = backup?.timeline ? ["--timeline", backup.timeline] : [];
   const key = backupKeyFile ? ["--backup-key-file", backupKeyFile] : [];
 
   // List the endpoints, because `--cluster` needs a quorum.
   const endpoints = reporting(view.members).flatMap((each) => endpointsOf(view, each));
   return [
     { ...inspect("snapshot backup-status"), endpoints },
-    runOn(nameOf(member), ["etcdutl", "snapshot", "verify", url, ...key]),
+    runOn(nameOf(member), ["etcdutl", "snapshot", "verify", backupUrl || url, ...key, ...timeline]),
   ];
 }
 

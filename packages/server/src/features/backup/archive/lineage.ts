@@ -129,7 +129,8 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
       : `the archive holds more than one history, ${path} and ${names}`,
   }[standing];
 
-  const command = `etcdutl snapshot set-default '${one.timeline.store.url}' --timeline ${path}`;
+  const { url, fullUrl = url } = one.timeline.store;
+  const command = `etcdutl snapshot set-default '${fullUrl.replaceAll("'", `'\\''`)}' --timeline ${path}`;
   return (
     `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
     `If this timeline is production's, run "${command}"`
