@@ -9,17 +9,22 @@ import { indexMarkerPath, namespaces, v2Methods } from "../../state/v2/index.ts"
 import {
   ArchiveDivergenceError,
   ArchiveError,
+  type ArchivePoint,
   type ArchiveTarget,
   type CheckpointInfo,
   checkUndisputed,
   type Doubt,
   describePoint,
+  findConflict,
   findDoubt,
+  intactSegmentsOf,
   isArchiveDamage,
   isPruned,
   listEvidence,
   locateTarget,
+  overlapsOf,
   type RestorePlan,
+  type SegmentInfo,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
@@ -83,8 +88,11 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     const doubt = await findDoubt(evidence, range);
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
+    checkBeforeParting(plan, replay.point);
+
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
-    for (const warning of [...plan.warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
+    for (const warning of [...plan.warnings, shortfall, await earlierSplit(plan, checkpoint)])
+      if (warning !== undefined) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {
@@ -93,6 +101,39 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
     if (isArchiveDamage(error)) await replay.commit();
     throw error;
   }
+}
+
+/** Throws if a point lies in an ancestor, beyond the part that the wanted cluster shares with it. */
+function checkBeforeParting({ parting }: RestorePlan, point: ArchivePoint): void {
+  if (parting === undefined || point.index <= parting.index) return;
+
+  throw new ArchiveError(
+    `the target is in timeline ${parting.timeline}, which may have another cluster's changes after revision ${parting.revision}. ` +
+      `For the last point that is not in doubt, pass --timeline ${parting.timeline} --to-index ${parting.index}. ` +
+      "To restore the target in spite of that, add only --timeline",
+  );
+}
+
+/** Returns a warning if segments show a split between `checkpoint` and the one before it. The restore then has only one side. */
+async function earlierSplit(
+  { timeline, checkpoints }: RestorePlan,
+  checkpoint: CheckpointInfo,
+): Promise<string | undefined> {
+  const previous = checkpoints.find(({ index }) => index < checkpoint.index);
+  if (previous === undefined) return undefined;
+
+  const segments: SegmentInfo[] = [];
+  for await (const segment of timeline.segments(previous.index)) {
+    if (segment.firstIndex > checkpoint.index) break;
+    segments.push(segment);
+  }
+
+  const range = { afterIndex: previous.index, throughIndex: checkpoint.index };
+  const split = await findConflict(overlapsOf(segments), range, intactSegmentsOf(timeline));
+  return (
+    split &&
+    `the cluster was split after index ${split.safeIndex}, and only the side that kept the timeline is restored: ${split.reason}`
+  );
 }
 
 /** Returns the error for a replay that has failed or is ambiguous. It suggests only points that are not ambiguous. */

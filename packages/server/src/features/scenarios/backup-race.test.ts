@@ -8,7 +8,7 @@ import { KeyValue, PutRequest, RangeRequest } from "@etcd-ts/proto";
 import { text } from "../../member/testing/index.ts";
 import { SeededRandom } from "../../ports/testing/index.ts";
 import { isFailure, type MvccStore } from "../../state/mvcc/index.ts";
-import { ArchiveError, type TimelineOverview } from "../backup/archive/index.ts";
+import { ArchiveError, setDefaultTimeline, type TimelineOverview } from "../backup/archive/index.ts";
 import type { FullMember } from "../index.ts";
 import { FakeHost, MemoryArchive } from "../testing/index.ts";
 
@@ -121,6 +121,21 @@ function keeperOf({ archive, uploads }: Race, { timeline, heartbeat }: TimelineO
   return own.some((upload) => upload.side === last.side && hasKey(upload)) ? last.side : undefined;
 }
 
+/** Chooses the timeline that a survivor has begun, and checks that no earlier time restores the other side's keys. */
+async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Promise<void> {
+  const all = await archive.timelines();
+  const own = all.find(({ timeline }) => timeline.path === member.backupStatus()!.timeline)!;
+  if (own.parent === undefined) return;
+
+  await setDefaultTimeline(own, all);
+  const ownKeys = keysOf(member.store);
+  const endMs = own.checkpoints[0]!.timeMs;
+  for (let toTimeMs = endMs - 1_000; toTimeMs <= endMs; toTimeMs += 50) {
+    const replay = await archive.restore({ toTimeMs }).catch((error) => assert.ok(error instanceof ArchiveError));
+    for (const key of replay ? keysOf(replay.state.store) : []) assert.ok(ownKeys.includes(key), `${key} is restored`);
+  }
+}
+
 for (let seed = 1; seed <= Number(process.env["BACKUP_RACE_SEEDS"] ?? 100); seed++) {
   test(`a restore after a split has one history, which is that of a green survivor (seed ${seed})`, async () => {
     const race = new Race(seed);
@@ -141,8 +156,11 @@ for (let seed = 1; seed <= Number(process.env["BACKUP_RACE_SEEDS"] ?? 100); seed
         assert.equal(owner.name, keeper, "the restore has the keys of the side that has lost the timeline");
     }
 
-    const [survivor] = sides;
-    if (survivor!.endStep === Number.POSITIVE_INFINITY && survivor!.member.backupStatus()!.error === undefined)
-      assert.deepEqual(keysOf((await archive.restore()).state.store), keysOf(survivor!.member.store));
+    const survivor = sides.find(({ endStep }) => endStep === Number.POSITIVE_INFINITY);
+    if (survivor === undefined) return;
+
+    if (survivor.member.backupStatus()!.error === undefined)
+      assert.deepEqual(keysOf((await archive.restore()).state.store), keysOf(survivor.member.store));
+    await checkEarlierTimes(archive, survivor);
   });
 }

@@ -112,7 +112,9 @@ test("a restore into a split fails, and names both objects and the points on eit
   assert.equal(await idle(), 2);
   assert.deepEqual((await refused({ toIndex: own.index })).indexes, [own.index - 1, end.index + 1]);
   const { index } = await write();
+  archive.warnings.length = 0;
   assert.equal((await archive.restore()).point.index, index);
+  assert.match(archive.warnings.join(), new RegExp(`was split after index ${own.index - 1}`));
 });
 
 test("a long segment that is listed after the target counts, but only from its first differing entry", async () => {

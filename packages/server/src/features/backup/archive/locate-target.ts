@@ -1,6 +1,7 @@
 /** Decides from which timeline and checkpoint a point in time or a revision is restored. */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
+import type { TimelineParent } from "./checkpoint.ts";
 import { chooseTimeline, doubtsAbout, listTimelines, startOf } from "./choose-timeline.ts";
 import { type ClusterIdentity, timelineOfCluster } from "./cluster-history.ts";
 import type { Heartbeat } from "./heartbeat.ts";
@@ -38,6 +39,8 @@ export interface RestorePlan {
   readonly completeAtMs: number;
   /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
+  /** Set if the wanted cluster left this timeline because of another history: the last point that is known to be its own. */
+  readonly parting: TimelineParent | undefined;
   /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];
   /** The highest revision in this timeline and those that descend from it, except side branches. Clients may have seen it. */
@@ -59,6 +62,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
 
   let overview = chooseTimeline(all, wanted);
   const doubts = doubtsAbout(overview, { all, isDefault: wanted === undefined });
+  let parting: TimelineParent | undefined;
   for (let depth = 0; ; depth++) {
     const { timeline, parent, end } = overview;
     const byTime = toTimeMs === undefined ? undefined : await locateTime(overview, toTimeMs);
@@ -74,6 +78,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
         heartbeat: overview.heartbeat,
         completeAtMs: overview.completeAtMs,
         throughIndex: byTime?.throughIndex,
+        parting,
         warnings: [...doubts, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
         highestRevision: highestRevisionOf(overview, all),
       };
@@ -85,6 +90,8 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     if (ancestor === undefined || !isInherited || wanted !== undefined || depth === all.length) {
       throw tooEarly(overview, ancestor);
     }
+
+    parting = partingOf(overview);
     overview = ancestor;
   }
 }
@@ -95,6 +102,12 @@ export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): 
   return oldest !== undefined && oldest.name > checkpoint.name;
 }
 
+/** Returns the point at which a timeline left its parent, if the reason was another history there. */
+function partingOf({ parent, heartbeat }: TimelineOverview): TimelineParent | undefined {
+  const reason = heartbeat?.header.reason;
+  return reason === "fork" || reason === "divergence" ? parent : undefined;
+}
+
 function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
   const family = new Set([root]);
   for (const { timeline } of family)
@@ -103,15 +116,19 @@ function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOvervie
   return Math.max(...Array.from(family, ({ end }) => end.revision));
 }
 
-function tooEarly(
-  { timeline, checkpoints: [oldest] }: TimelineOverview,
-  ancestor: TimelineOverview | undefined,
-): ArchiveError {
+function tooEarly(overview: TimelineOverview, ancestor: TimelineOverview | undefined): ArchiveError {
+  const { path } = overview.timeline;
+  const [oldest] = overview.checkpoints;
   const problem =
     oldest === undefined
-      ? `nothing in timeline ${timeline.path} can be restored: no snapshot is in ${timeline.path}/checkpoints/`
-      : `the target is before the oldest restorable point of timeline ${timeline.path}, which is ${describePoint(oldest)}`;
-  const advice =
-    ancestor === undefined ? "" : `. For the history that it branched from, pass --timeline ${ancestor.timeline.path}`;
-  return new ArchiveError(problem + advice);
+      ? `nothing in timeline ${path} can be restored: no snapshot is in ${path}/checkpoints/`
+      : `the target is before the oldest restorable point of timeline ${path}, which is ${describePoint(oldest)}`;
+  if (ancestor === undefined) return new ArchiveError(problem);
+
+  const parting = partingOf(overview);
+  const caveat =
+    parting === undefined ? "" : `. After revision ${parting.revision}, that may have another cluster's changes`;
+  return new ArchiveError(
+    `${problem}. For the history that it branched from, pass --timeline ${ancestor.timeline.path}${caveat}`,
+  );
 }
