@@ -82,7 +82,6 @@ export class BackupMachine {
   readonly #takeOverMs: number;
   /** The wall-clock time at which the backup started, if the store was empty then; otherwise undefined. */
   readonly #emptyAtMs: number | undefined;
-  readonly #startPoint: Omit<TimelineParent, "timeline">;
   #state: State;
   /** The IDs of this member's keys. `error` is set if the last reload of the key files failed, or if they have not been read yet. */
   #keys: { readonly ids: readonly string[]; readonly error?: string } = { ids: [], error: notStartedProblem };
@@ -100,7 +99,6 @@ export class BackupMachine {
 
     const isEmpty = store.appliedIndex === 0 && store.currentRevision === 1 && v2.index === 0;
     this.#emptyAtMs = isEmpty ? Math.floor(ports.clock.wallMs()) : undefined;
-    this.#startPoint = { index: store.appliedIndex, revision: store.currentRevision };
     this.#state = { name: "choosing", branch: undefined, sinceMs: ports.clock.nowMs() };
     if (context.member.options.forceNewCluster === true) this.#leave("forced");
   }
@@ -289,10 +287,7 @@ export class BackupMachine {
       timeline: progress.timeline.path,
       reason: detail,
     });
-
-    // What this member has applied since its start may differ from the other history's entries at the same indexes.
-    const shared = (reason === "fork" ? ownPoint : undefined) ?? this.#startPoint;
-    this.#leave(reason, reason === "key change" ? undefined : shared);
+    this.#leave(reason, reason === "fork" ? ownPoint : undefined);
   }
 
   #targetOf(record: TimelineRecord): Target {

@@ -15,16 +15,13 @@ import {
   checkUndisputed,
   type Doubt,
   describePoint,
-  findConflict,
   findDoubt,
-  intactSegmentsOf,
+  findEarlierSplit,
   isArchiveDamage,
   isPruned,
   listEvidence,
   locateTarget,
-  overlapsOf,
   type RestorePlan,
-  type SegmentInfo,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
@@ -52,7 +49,8 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
       if (attempt === attemptsMax) {
         throw new ArchiveError("retention deletes snapshots faster than they are restored: raise --backup-retention");
       }
-      plan = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
+      const { checkpoints, end } = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
+      plan = { ...first, checkpoints, end };
     }
   }
 }
@@ -75,6 +73,8 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   const loaded = await loadIntact(parts, plan);
   const { replay, checkpoint, damage } = loaded;
   try {
+    const earlierSplit = await findEarlierSplit(plan, checkpoint);
+
     let error: Error | undefined;
     const shortfall = await advance(replay, plan, target).catch((thrown: unknown) => {
       if (!isArchiveDamage(thrown)) throw thrown;
@@ -82,17 +82,16 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
       return undefined;
     });
 
+    checkBeforeParting(plan, replay.point);
+
     // List after the replay, so that the listing includes every segment that was replayed.
     const evidence = await listEvidence(plan, checkpoint.index);
     const range = { afterIndex: checkpoint.index, throughIndex: error === undefined ? replay.point.index : undefined };
     const doubt = await findDoubt(evidence, range);
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
-    checkBeforeParting(plan, replay.point);
-
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
-    for (const warning of [...plan.warnings, shortfall, await earlierSplit(plan, checkpoint)])
-      if (warning !== undefined) parts.warn(warning);
+    for (const warning of [...plan.warnings, shortfall, earlierSplit]) if (warning !== undefined) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {
@@ -109,30 +108,7 @@ function checkBeforeParting({ parting }: RestorePlan, point: ArchivePoint): void
 
   throw new ArchiveError(
     `the target is in timeline ${parting.timeline}, which may have another cluster's changes after revision ${parting.revision}. ` +
-      `For the last point that is not in doubt, pass --timeline ${parting.timeline} --to-index ${parting.index}. ` +
-      "To restore the target in spite of that, add only --timeline",
-  );
-}
-
-/** Returns a warning if segments show a split between `checkpoint` and the one before it. The restore then has only one side. */
-async function earlierSplit(
-  { timeline, checkpoints }: RestorePlan,
-  checkpoint: CheckpointInfo,
-): Promise<string | undefined> {
-  const previous = checkpoints.find(({ index }) => index < checkpoint.index);
-  if (previous === undefined) return undefined;
-
-  const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(previous.index)) {
-    if (segment.firstIndex > checkpoint.index) break;
-    segments.push(segment);
-  }
-
-  const range = { afterIndex: previous.index, throughIndex: checkpoint.index };
-  const split = await findConflict(overlapsOf(segments), range, intactSegmentsOf(timeline));
-  return (
-    split &&
-    `the cluster was split after index ${split.safeIndex}, and only the side that kept the timeline is restored: ${split.reason}`
+      `Pass --to-revision ${parting.revision} for the last point that is not in doubt, or add --timeline ${parting.timeline} to accept those changes`,
   );
 }
 
@@ -191,10 +167,17 @@ async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<C
 
 /** Replays up to the target. Returns a warning if the archive may lack some changes that precede the target. */
 async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget): Promise<string | undefined> {
-  const { timeline, end, throughIndex, completeAtMs } = plan;
+  const { timeline, end, throughIndex, completeAtMs, parting } = plan;
   const { toRevision = 0, toIndex = 0, toTimeMs = 0 } = target;
+  // After a fork, the other side's entries can continue the last common revision.
+  const limits = {
+    ...target,
+    throughIndex,
+    ...(parting !== undefined && toRevision > 0 && { toIndex: parting.index }),
+  };
+
   try {
-    if (await replay.advance({ ...target, throughIndex }, end.index)) return undefined;
+    if (await replay.advance(limits, end.index)) return undefined;
     // The segments may end before the newest checkpoint.
     if (replay.point.index < end.index) {
       const absent = `entries ${replay.point.index + 1} to ${end.index}`;

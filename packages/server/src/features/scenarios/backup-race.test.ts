@@ -121,7 +121,7 @@ function keeperOf({ archive, uploads }: Race, { timeline, heartbeat }: TimelineO
   return own.some((upload) => upload.side === last.side && hasKey(upload)) ? last.side : undefined;
 }
 
-/** Chooses the timeline that a survivor has begun, and checks that no earlier time restores the other side's keys. */
+/** Chooses the timeline that a survivor has begun, and checks that no earlier time silently restores the other side's keys. */
 async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Promise<void> {
   const all = await archive.timelines();
   const own = all.find(({ timeline }) => timeline.path === member.backupStatus()!.timeline)!;
@@ -131,8 +131,15 @@ async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Prom
   const ownKeys = keysOf(member.store);
   const endMs = own.checkpoints[0]!.timeMs;
   for (let toTimeMs = endMs - 1_000; toTimeMs <= endMs; toTimeMs += 50) {
-    const replay = await archive.restore({ toTimeMs }).catch((error) => assert.ok(error instanceof ArchiveError));
-    for (const key of replay ? keysOf(replay.state.store) : []) assert.ok(ownKeys.includes(key), `${key} is restored`);
+    archive.warnings.length = 0;
+    const replay = await archive.restore({ toTimeMs }).catch((error: unknown) => {
+      assert.ok(error instanceof ArchiveError);
+      const offered = /Pass --to-revision (\d+)/.exec(error.message)?.[1];
+      return offered === undefined ? undefined : archive.restore({ toRevision: Number(offered) });
+    });
+
+    if (replay === undefined || archive.warnings.some((text) => text.includes("another history"))) continue;
+    for (const key of keysOf(replay.state.store)) assert.ok(ownKeys.includes(key), `${key} is restored`);
   }
 }
 

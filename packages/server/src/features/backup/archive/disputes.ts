@@ -76,6 +76,29 @@ export async function checkUndisputed(checkpoint: CheckpointInfo, source: Timeli
   if (dispute !== undefined) throw new ArchiveDivergenceError(dispute);
 }
 
+/**
+ * Returns a warning if segments show a split between `checkpoint` and the next older one of `checkpoints`, which are sorted newest
+ * first. A restore from there has only one side.
+ */
+export async function findEarlierSplit(
+  { timeline, checkpoints }: { readonly timeline: Timeline; readonly checkpoints: readonly CheckpointInfo[] },
+  checkpoint: CheckpointInfo,
+): Promise<string | undefined> {
+  const previous = checkpoints.find(({ index }) => index < checkpoint.index);
+  if (previous === undefined) return undefined;
+
+  const segments: SegmentInfo[] = [];
+  for await (const segment of timeline.segments(previous.index)) {
+    if (segment.firstIndex > checkpoint.index) break;
+    segments.push(segment);
+  }
+
+  const range = { afterIndex: previous.index, throughIndex: checkpoint.index };
+  const split = await findConflict(overlapsOf(segments), range, intactSegmentsOf(timeline));
+  if (split === undefined) return undefined;
+  return `the cluster was split after index ${split.safeIndex}, and only the side that kept the timeline is restored: ${split.reason}`;
+}
+
 /** Downloads those of `segments` that hold or continue the index of `entry`, and compares them with it. */
 export async function compareWithSegments(
   { timeline, segments }: Pick<Evidence, "timeline" | "segments">,

@@ -33,6 +33,7 @@ export {
   type Evidence,
   findDispute,
   findDoubt,
+  findEarlierSplit,
   listEvidence,
   type TimelineHead,
 } from "./disputes.ts";

@@ -39,7 +39,7 @@ export interface RestorePlan {
   readonly completeAtMs: number;
   /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
-  /** Set if the wanted cluster left this timeline because of another history: the last point that is known to be its own. */
+  /** Set if the wanted cluster left this timeline in a fork: the last point that is known to be its own. */
   readonly parting: TimelineParent | undefined;
   /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];
@@ -66,8 +66,9 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
   for (let depth = 0; ; depth++) {
     const { timeline, parent, end } = overview;
     const byTime = toTimeMs === undefined ? undefined : await locateTime(overview, toTimeMs);
+    const indexMax = Math.min(toIndex, parting?.index ?? toIndex);
     const checkpoints = (byTime ?? overview).checkpoints.filter(
-      ({ revision, index }) => revision <= toRevision && index <= toIndex,
+      ({ revision, index }) => revision <= toRevision && index <= indexMax,
     );
 
     if (checkpoints.length > 0) {
@@ -91,7 +92,9 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
       throw tooEarly(overview, ancestor);
     }
 
-    parting = partingOf(overview);
+    const reason = overview.heartbeat?.header.reason;
+    if (reason === "divergence") doubts.push(divergenceWarning(ancestor));
+    parting = reason === "fork" ? parent : undefined;
     overview = ancestor;
   }
 }
@@ -102,10 +105,9 @@ export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): 
   return oldest !== undefined && oldest.name > checkpoint.name;
 }
 
-/** Returns the point at which a timeline left its parent, if the reason was another history there. */
-function partingOf({ parent, heartbeat }: TimelineOverview): TimelineParent | undefined {
-  const reason = heartbeat?.header.reason;
-  return reason === "fork" || reason === "divergence" ? parent : undefined;
+/** A member that finds another history at its start cannot tell where that begins. It may even be its own, before its disk was reverted. */
+function divergenceWarning({ timeline }: TimelineOverview): string {
+  return `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a disk was reverted. The restored point may belong to it`;
 }
 
 function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
@@ -125,9 +127,9 @@ function tooEarly(overview: TimelineOverview, ancestor: TimelineOverview | undef
       : `the target is before the oldest restorable point of timeline ${path}, which is ${describePoint(oldest)}`;
   if (ancestor === undefined) return new ArchiveError(problem);
 
-  const parting = partingOf(overview);
-  const caveat =
-    parting === undefined ? "" : `. After revision ${parting.revision}, that may have another cluster's changes`;
+  const { parent, heartbeat } = overview;
+  const isFork = parent !== undefined && heartbeat?.header.reason === "fork";
+  const caveat = isFork ? `. After revision ${parent.revision}, that may have another cluster's changes` : "";
   return new ArchiveError(
     `${problem}. For the history that it branched from, pass --timeline ${ancestor.timeline.path}${caveat}`,
   );

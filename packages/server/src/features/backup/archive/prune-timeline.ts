@@ -118,17 +118,18 @@ export async function deleteTimeline({ store, path }: Timeline): Promise<number>
   return count;
 }
 
-/** Returns the newest checkpoint that is complete and agrees with the segments. The oldest is not compared, because nothing is deleted for it. */
+/** Returns the newest checkpoint that is complete and agrees with the segments. */
 async function newestUsable(
   timeline: Timeline,
   checkpoints: readonly CheckpointInfo[],
 ): Promise<CheckpointInfo | undefined> {
   for (const checkpoint of checkpoints.toReversed()) {
     try {
-      const manifest = await timeline.manifest(checkpoint);
-      await checkParts(timeline.store, { ...checkpoint, ...manifest });
-      if (checkpoint === checkpoints[0] || !(await isContradicted(timeline, { ...checkpoint, ...manifest })))
-        return checkpoint;
+      const details = { ...checkpoint, ...(await timeline.manifest(checkpoint)) };
+      await checkParts(timeline.store, details);
+
+      // Nothing is deleted for the oldest checkpoint, so it needs no comparison.
+      if (checkpoint === checkpoints[0] || !(await isContradicted(timeline, details))) return checkpoint;
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;
     }
@@ -139,7 +140,10 @@ async function newestUsable(
 /** Compares a checkpoint with the first segments that end at its index or later. The uploader's own is among them. */
 async function isContradicted(timeline: Timeline, checkpoint: CheckpointInfo & CheckpointManifest): Promise<boolean> {
   const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(checkpoint.index)) if (segments.push(segment) === comparedMax) break;
+  for await (const segment of timeline.segments(checkpoint.index)) {
+    segments.push(segment);
+    if (segments.length === comparedMax) break;
+  }
 
   const { contradiction } = await compareWithSegments(
     { timeline, segments },
