@@ -24,7 +24,7 @@ for (const [query, modes] of [
   });
 }
 
-test("what root writes belongs to the owner of the folders inside the archive, but not to that of the archive's folder", async (t) => {
+test("a heartbeat that root writes belongs to the owner of its timeline's folder, but data does not", async (t) => {
   const root = mkdtempSync(join(tmpdir(), "etcd-folder-"));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const { uid: writer, gid } = statSync(root);
@@ -33,10 +33,11 @@ test("what root writes belongs to the owner of the folders inside the archive, b
   for (const folder of [root, join(root, "old")]) chownSync(folder, server, gid);
 
   const store = new FolderStore(parseArchiveUrl(`file://${root}`) as FolderLocation);
-  for (const name of ["old/a/b", "new/c"]) await store.put(name, Uint8Array.of(1));
+  const heartbeat = "old/heartbeats/99999999/9998.heartbeat";
+  for (const name of [heartbeat, "old/data"]) await store.put(name, Uint8Array.of(1));
 
-  const owners = ["old/a", "old/a/b", "new", "new/c"].map((path) => statSync(join(root, path)).uid);
-  assert.deepEqual(owners, [server, server, writer, writer]);
+  const owners = ["old/heartbeats", heartbeat, "old/data"].map((path) => statSync(join(root, path)).uid);
+  assert.deepEqual(owners, [server, server, writer]);
 });
 
 test("after pinFolder(), deleting the last object keeps the folder, and put() fails instead of recreating a pinned folder that is gone", async (t) => {

@@ -6,7 +6,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { basename, dirname, resolve } from "node:path";
-import type { FolderLocation } from "../../features/backup/archive/index.ts";
+import { type FolderLocation, isHeartbeatName } from "../../features/backup/archive/index.ts";
 import { Semaphore } from "../../lib/semaphore.ts";
 import { type ListOptions, type ObjectInfo, type ObjectStore, ObjectStoreError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
@@ -47,13 +47,14 @@ export class FolderStore implements ObjectStore {
     return this.#run(`write ${name}`, async () => {
       const path = `${this.#root}/${name}`;
       const folder = dirname(path);
-      await this.#makeFolder(folder);
+      const keepsOwner = isHeartbeatName(name);
+      await this.#makeFolder(folder, { keepsOwner });
       await this.#requireRoom(bytes.length);
 
       const temporary = `${folder}/.${basename(path)}.${randomBytes(4).toString("hex")}.tmp`;
       try {
         await this.#files.writeFile(temporary, { bytes, mode: this.#mode });
-        await this.#keepOwner(temporary);
+        if (keepsOwner) await this.#keepOwner(temporary);
         await this.#files.rename(temporary, path);
       } catch (error) {
         await this.#files.removeAll(temporary).catch(() => {});
@@ -127,14 +128,14 @@ export class FolderStore implements ObjectStore {
     return names?.sort() ?? [];
   }
 
-  async #makeFolder(path: string): Promise<void> {
+  async #makeFolder(path: string, { keepsOwner }: { readonly keepsOwner: boolean }): Promise<void> {
     if ((await unlessMissing(this.#files.stat(path))) !== undefined) return;
     if (path === this.#pinnedPath) throw new Error(`${path} has disappeared; check that the share is mounted`);
 
-    await this.#makeFolder(dirname(path));
+    await this.#makeFolder(dirname(path), { keepsOwner });
     try {
       await this.#files.makeFolder(path, this.#mode);
-      await this.#keepOwner(path);
+      if (keepsOwner) await this.#keepOwner(path);
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     }
@@ -142,8 +143,8 @@ export class FolderStore implements ObjectStore {
   }
 
   /**
-   * Keeps what root writes readable for the server, which owns the folders inside the archive. The archive's own folder does not count,
-   * because its owner may have no right to the data.
+   * Keeps a heartbeat that root writes readable for the server, which owns the folders inside the archive. Other objects keep their
+   * owner, because they hold data to which the owner of a folder may have no right.
    */
   async #keepOwner(path: string): Promise<void> {
     const folder = dirname(path);
