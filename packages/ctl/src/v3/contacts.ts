@@ -1,6 +1,6 @@
 /**
- * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token from one endpoint is not valid at another
- * that has no quorum or belongs to another cluster.
+ * The connections of `etcdctl doctor` and `witness status`. They log in at each endpoint separately, because a token from one
+ * endpoint is not valid at another that has no quorum or belongs to another cluster.
  */
 import { type EtcdClient, EtcdError, services } from "@etcd-ts/client";
 import type { MethodInfo, StatusResponse } from "@etcd-ts/proto";

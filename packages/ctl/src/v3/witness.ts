@@ -92,20 +92,22 @@ export const witnessCommand: Command<Session> = {
 async function forgetAtUpgradedMember(session: Session, folder: string): Promise<void> {
   const { endpoints } = await session.cluster();
   const client = await session.client();
+  const { timeoutMs } = session;
 
+  let outage: unknown;
   for (const endpoint of [undefined, ...endpoints]) {
     try {
-      await client.call(
-        services.Witness.Forget,
-        { folder },
-        { timeoutMs: session.timeoutMs, ...(endpoint && { endpoint }) },
-      );
+      await client.call(services.Witness.Forget, { folder }, { timeoutMs, ...(endpoint && { endpoint }) });
       return;
     } catch (error) {
-      if (!(error instanceof EtcdError && error.grpc === grpcCodes.unimplemented)) throw session.failure(error);
+      const code = error instanceof EtcdError ? error.grpc : undefined;
+      const isDown = endpoint !== undefined && (code === grpcCodes.unavailable || code === grpcCodes.deadlineExceeded);
+      if (isDown) outage = error;
+      else if (code !== grpcCodes.unimplemented) throw session.failure(error);
     }
   }
 
+  if (outage !== undefined) throw session.failure(outage);
   throw new ExitError(exitCodes.error, "witness forget needs the endpoint of a member with etcd-ts 1.2 or later");
 }
 

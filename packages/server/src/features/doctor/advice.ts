@@ -18,8 +18,8 @@ export type Action =
   | { readonly kind: "saveSnapshot"; readonly file: string }
   /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
   | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
-  /** Recovers the quorum on a waiting member, in spite of the other history. */
-  | { readonly kind: "overruleRecovery"; readonly dataDir: string; readonly walDir: string }
+  /** Recovers the quorum on a waiting member, in spite of the other history. A fence in a witness must be overridden. */
+  | { readonly kind: "overruleRecovery"; readonly dataDir: string; readonly walDir: string; readonly hasFence: boolean }
   /** Ends a quarantine: the member sets its data aside, or starts on it. */
   | { readonly kind: "rejoin" | "keepData"; readonly dataDir: string }
   | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
@@ -137,7 +137,7 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
     case "keepData":
       return quoted([...etcdutlWords("rejoin", action), "--keep-data"]);
     case "overruleRecovery":
-      return quoted([...etcdutlWords("recover-quorum", action), "--accept-data-loss"]);
+      return quoted([...etcdutlWords("recover-quorum", action), ...(action.hasFence ? ["--accept-data-loss"] : [])]);
     case "planRecovery":
       return quoted([...etcdutlWords("recover-quorum", action), "--dry-run"]);
     case "recoverQuorum":

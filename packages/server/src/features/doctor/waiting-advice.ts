@@ -20,7 +20,7 @@ const keepsOther = "you keep the history of the other cluster";
 const keepsOwn =
   "you keep this history, a majority of its members has it, and every member with another is stopped for good";
 const keepsMinority =
-  "you keep this history, no majority of its members has it, all members are stopped, and you recover on no other";
+  "you keep this history, no majority of its members has it, all are stopped, and every member with another is stopped for good";
 
 /**
  * Adds the export and the choice between the histories to the step that a waiting server suggests. Adds nothing if the server
@@ -45,6 +45,11 @@ export function waitingAdvice(
   // The server reaches no leader, so there may be no cluster to rejoin.
   const condition = `${keepsOther}, and this member can reach its leader`;
   const rejoining: Step = { action: { kind: "rejoin", dataDir }, host, condition };
-  const recovering: Step = { action: { kind: "overruleRecovery", dataDir, walDir }, host, condition: keepsMinority };
+  const hasFence = code !== "generation";
+  const recovering: Step = {
+    action: { kind: "overruleRecovery", dataDir, walDir, hasFence },
+    host,
+    condition: keepsMinority,
+  };
   return { steps: [saving, suggested], alternatives: [rejoining, keeping, recovering] };
 }
