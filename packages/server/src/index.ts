@@ -74,7 +74,6 @@ export {
   examinationMsMax,
   findSplit,
   quarantineOf,
-  shellWord,
   waitingProblem,
 } from "./features/doctor/index.ts";
 export { type FullMemberPorts as MemberPorts, startMember } from "./features/index.ts";
@@ -110,3 +109,4 @@ export type Member = FullMember;
 
 /** The class of every member, for `instanceof`. */
 export const Member = MemberClass;
+export { shellWord } from "./lib/shell-word.ts";

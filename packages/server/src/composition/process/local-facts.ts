@@ -3,9 +3,9 @@ import { doctorpb } from "@etcd-ts/proto";
 import { absolutePath, certificateExpiries } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { backupStatusResponse } from "../../features/backup/index.ts";
-import { shellWord } from "../../features/doctor/index.ts";
 import type { FullMember } from "../../features/index.ts";
 import { formatGoDuration } from "../../lib/go-duration.ts";
+import { shellWord } from "../../lib/shell-word.ts";
 import { securityFacts } from "./security-facts.ts";
 
 /** The inputs of `localFacts`, other than the configuration. */

@@ -3,6 +3,7 @@
  * and comes with a description of the data that it can lose. It can be pasted and run unchanged, unless its comment says what to
  * fill in.
  */
+import { shellWord } from "../../lib/shell-word.ts";
 
 /** An action that the doctor recommends to an operator. Member IDs are hexadecimal. */
 export type Action =
@@ -91,11 +92,6 @@ export function renderStep(step: Step, destination: Destination): Advice {
   const command = commandOf(action, { ...destination, endpoints }) + comment;
 
   return { ...step, command, loses: lossOf(action) };
-}
-
-/** Quotes a word for the shell if necessary. URLs and paths come from members, and must be safe in a command that is pasted. */
-export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
 /** Makes text safe for a shell comment: members choose their own names, and an interactive zsh evaluates comments. */

@@ -1,4 +1,4 @@
-export { type Access, type Action, type Advice, plainAccess, shellWord } from "./advice.ts";
+export { type Access, type Action, type Advice, plainAccess } from "./advice.ts";
 export type { EndpointResult } from "./cluster-view.ts";
 export { bareDiagnosis, certificateWarningMsDefault, diagnose, diagnoseEndpoints } from "./diagnose.ts";
 export { Doctor, diagnosticLogin } from "./doctor.ts";

@@ -4,6 +4,7 @@
  * The operator's decision is an empty file next to it, which the server need not read, so root may create it. A decision
  * never applies to a later quarantine.
  */
+import { shellWord } from "../../lib/shell-word.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type MemberPorts, memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
@@ -129,8 +130,7 @@ export async function awaitDecision(
 
 /** Returns the shell command that runs a subcommand of `etcdutl` on a data directory. */
 export function etcdutlCommand(subcommand: string, dataDir: string): string {
-  const quoted = /^[\w./-]+$/.test(dataDir) ? dataDir : `'${dataDir.replaceAll("'", "'\\''")}'`;
-  return `etcdutl ${subcommand} --data-dir ${quoted}`;
+  return `etcdutl ${subcommand} --data-dir ${shellWord(dataDir)}`;
 }
 
 async function readDecision(disk: Disk, dataDir: string): Promise<Quarantine["decision"]> {

@@ -9,6 +9,7 @@
  * A timeline that loses against no other is called current. If exactly one is current, it is the default; otherwise there is no
  * default.
  */
+import { singleQuoted } from "../../../lib/shell-word.ts";
 import { ArchiveError } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
 import {
@@ -130,7 +131,7 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   }[standing];
 
   const { url, fullUrl = url } = one.timeline.store;
-  const command = `etcdutl snapshot set-default '${fullUrl.replaceAll("'", `'\\''`)}' --timeline ${path}`;
+  const command = `etcdutl snapshot set-default ${singleQuoted(fullUrl)} --timeline ${path}`;
   return (
     `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
     `If this timeline is production's, run "${command}"`
