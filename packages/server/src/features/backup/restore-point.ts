@@ -34,9 +34,9 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 const attemptsMax = 10;
 
 /**
- * Loads the newest intact and undisputed checkpoint before the target, and replays the entries up to the target. The caller closes the result. If
- * the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the newest
- * restorable point before that object. It also throws if the result depends on entries on which two objects disagree.
+ * Loads the newest intact and undisputed checkpoint before the target, and replays the entries up to the target. The caller closes
+ * the result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the
+ * newest restorable point before that object. It also throws if the result may have the changes of the other side of a split.
  */
 export async function restorePoint(parts: RestoreParts, first: RestorePlan, target: ArchiveTarget): Promise<Replay> {
   const { timeline } = first;
@@ -49,8 +49,10 @@ export async function restorePoint(parts: RestoreParts, first: RestorePlan, targ
       if (attempt === attemptsMax) {
         throw new ArchiveError("retention deletes snapshots faster than they are restored: raise --backup-retention");
       }
-      const { checkpoints, end } = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
-      plan = { ...first, checkpoints, end };
+
+      // Naming the timeline hides that it is an ancestor, so keep what the first plan knew about that.
+      const next = await locateTarget(timeline.store, { ...target, timeline: timeline.path });
+      plan = { ...next, parting: first.parting, warnings: [...new Set([...first.warnings, ...next.warnings])] };
     }
   }
 }
@@ -102,13 +104,13 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   }
 }
 
-/** Throws if a point lies in an ancestor, beyond the part that the wanted cluster shares with it. */
+/** Throws if a point lies in an ancestor, beyond the point at which the wanted cluster left it. */
 function checkBeforeParting({ parting }: RestorePlan, point: ArchivePoint): void {
   if (parting === undefined || point.index <= parting.index) return;
 
   throw new ArchiveError(
     `the target is in timeline ${parting.timeline}, which may have another cluster's changes after revision ${parting.revision}. ` +
-      `Pass --to-revision ${parting.revision} for the last point that is not in doubt, or add --timeline ${parting.timeline} to accept those changes`,
+      `Pass --to-revision ${parting.revision} for the branch point, or add --timeline ${parting.timeline} to accept those changes`,
   );
 }
 
@@ -132,7 +134,8 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
 
   // Without two objects to compare, the histories may have parted anywhere after the checkpoint.
   const safeIndex = crossed?.safeIndex ?? checkpoint.index;
-  const next = await nextUnambiguous(plan, safeIndex);
+  // In a timeline that the wanted cluster has left, later snapshots are the other side's.
+  const next = plan.parting === undefined ? await nextUnambiguous(plan, safeIndex) : undefined;
   const later =
     next === undefined
       ? "No later snapshot can be used yet"

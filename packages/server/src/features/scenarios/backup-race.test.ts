@@ -130,16 +130,19 @@ async function checkEarlierTimes(archive: MemoryArchive, { member }: Side): Prom
   await setDefaultTimeline(own, all);
   const ownKeys = keysOf(member.store);
   const endMs = own.checkpoints[0]!.timeMs;
+
+  // The other side's entries can continue the revision of the branch point, which must not make that point a later one.
+  await archive.restore({ toRevision: own.parent.revision }).catch(({ message }: Error) => {
+    assert.doesNotMatch(message, /for the branch point|can be restored too/);
+  });
+
   for (let toTimeMs = endMs - 1_000; toTimeMs <= endMs; toTimeMs += 50) {
     archive.warnings.length = 0;
-    const replay = await archive.restore({ toTimeMs }).catch((error: unknown) => {
-      assert.ok(error instanceof ArchiveError);
-      const offered = /Pass --to-revision (\d+)/.exec(error.message)?.[1];
-      return offered === undefined ? undefined : archive.restore({ toRevision: Number(offered) });
-    });
+    const replay = await archive.restore({ toTimeMs }).catch((error) => assert.ok(error instanceof ArchiveError));
+    if (!replay || keysOf(replay.state.store).every((key) => ownKeys.includes(key))) continue;
 
-    if (replay === undefined || archive.warnings.some((text) => text.includes("another history"))) continue;
-    for (const key of keysOf(replay.state.store)) assert.ok(ownKeys.includes(key), `${key} is restored`);
+    assert.match(archive.warnings.join(), /had another history/);
+    if (own.heartbeat!.header.reason === "fork") assert.ok(replay.point.index <= own.parent.index);
   }
 }
 

@@ -39,7 +39,7 @@ export interface RestorePlan {
   readonly completeAtMs: number;
   /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
-  /** Set if the wanted cluster left this timeline in a fork: the last point that is known to be its own. */
+  /** Set if the wanted cluster left this timeline in a fork: the branch point, beyond which the other side has written. */
   readonly parting: TimelineParent | undefined;
   /** The reasons why the restored point may differ from the target. */
   readonly warnings: readonly string[];
@@ -93,7 +93,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     }
 
     const reason = overview.heartbeat?.header.reason;
-    if (reason === "divergence") doubts.push(divergenceWarning(ancestor));
+    if (reason === "divergence" || reason === "fork") doubts.push(otherHistoryWarning(ancestor));
     parting = reason === "fork" ? parent : undefined;
     overview = ancestor;
   }
@@ -105,9 +105,9 @@ export async function isPruned(timeline: Timeline, checkpoint: CheckpointInfo): 
   return oldest !== undefined && oldest.name > checkpoint.name;
 }
 
-/** A member that finds another history at its start cannot tell where that begins. It may even be its own, before its disk was reverted. */
-function divergenceWarning({ timeline }: TimelineOverview): string {
-  return `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a disk was reverted. The restored point may belong to it`;
+/** A member that finds another history cannot tell exactly where that begins. It may even be its own, from before its disk was reverted. */
+function otherHistoryWarning({ timeline }: TimelineOverview): string {
+  return `the cluster left timeline ${timeline.path} because that had another history, from a clone or from before a disk was reverted. The restored point may belong to it, unless it is older than that clone or disk image`;
 }
 
 function highestRevisionOf(root: TimelineOverview, all: readonly TimelineOverview[]): number {
