@@ -3,11 +3,12 @@
  * have overruled the cluster's fence, or the cluster of a quorum recovery has written a later one.
  */
 import { EntryType } from "@etcd-ts/raft";
+import { keyString } from "../../lib/key-string.ts";
 import { within } from "../../lib/wait.ts";
 import { entriesAfter, type Identity, memberPaths, type OwnHistory, type Supersession } from "../../member/index.ts";
-import type { Disk } from "../../ports/index.ts";
+import type { Backend, Disk } from "../../ports/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
-import { changeOldWitnesses, formatId, type Membership, type OldWitness } from "../../state/membership/index.ts";
+import { formatId, Membership, type OldWitness } from "../../state/membership/index.ts";
 import { type Claim, checkClaim, decodeRecord, fenceText, readOverruledFences } from "../witness/index.ts";
 import { type RecoveryPorts, withPlace } from "./consult-witness.ts";
 import type { Directories } from "./survivor.ts";
@@ -21,9 +22,9 @@ const choice =
   "cluster, run etcdutl rejoin --keep-data if the remaining members are a majority, or else etcdutl recover-quorum " +
   "--accept-data-loss here (docs/disaster-recovery.md)";
 
-/** A member's log, and the old witnesses that it has applied. */
+/** A member's log, and the witnesses that it has applied. */
 interface OldWitnessHistory extends Omit<OwnHistory, "membership"> {
-  readonly membership: Pick<Membership, "oldWitnesses">;
+  readonly membership: Pick<Membership, "witness" | "oldWitnesses">;
 }
 
 /** A member that does not run yet. */
@@ -80,8 +81,32 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
 /** Returns a member's old witnesses, with the committed changes that its store lacks after a crash. */
 export function oldWitnessesOf({ raftLog, appliedIndex, membership }: OldWitnessHistory): readonly OldWitness[] {
   const { commit } = raftLog.initialState().hardState;
-  return entriesAfter(raftLog, appliedIndex)
-    .filter(({ type, index }) => type !== EntryType.normal && index <= commit)
-    .flatMap((entry) => decodeCommittedChange(entry).oldWitness ?? [])
-    .reduce(changeOldWitnesses, membership.oldWitnesses);
+  const replayed = scratchCopyOf(membership, appliedIndex);
+
+  for (const entry of entriesAfter(raftLog, appliedIndex)) {
+    if (entry.type === EntryType.normal || entry.index > commit) continue;
+
+    const { oldWitness, witness } = decodeCommittedChange(entry);
+    if (oldWitness !== undefined) replayed.applyOldWitness(oldWitness);
+    if (witness !== undefined) replayed.applyWitness(witness.change, witness.index, witness);
+  }
+
+  return replayed.oldWitnesses;
+}
+
+/** Returns a membership in memory that has only these witnesses. */
+function scratchCopyOf({ witness, oldWitnesses }: OldWitnessHistory["membership"], index: number): Membership {
+  const records = new Map<string, Uint8Array>();
+  const backend: Pick<Backend, "get" | "put" | "delete" | "slice"> = {
+    get: (_, key) => records.get(keyString(key)),
+    put: (_, key, value) => void records.set(keyString(key), value),
+    delete: (_, key) => void records.delete(keyString(key)),
+    slice: () => [],
+  };
+
+  const copy = new Membership({ backend, maxLearners: 0 });
+  if (witness !== undefined)
+    copy.applyWitness({ type: "set", id: witness.id, url: witness.url, onlyFirst: false }, index);
+  copy.applyOldWitness({ type: "add", witnesses: oldWitnesses });
+  return copy;
 }

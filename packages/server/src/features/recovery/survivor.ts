@@ -22,7 +22,7 @@ export type Directories = Pick<MemberOptions, "dataDir" | "walDir">;
 
 /** The stored state of the surviving member, from which a quorum recovery would continue. */
 export interface Survivor extends Identity, Directories {
-  readonly history: OwnHistory & { readonly membership: Pick<Membership, "oldWitnesses"> };
+  readonly history: OwnHistory & { readonly membership: Pick<Membership, "witness" | "oldWitnesses"> };
   /** The index and term of the last entry that a recovery keeps. */
   readonly index: number;
   readonly term: number;
@@ -78,7 +78,7 @@ function followLog(backend: Backend, { raftLog, memberId }: { raftLog: MemorySto
   const membership = new Membership({ backend: readOnly, maxLearners: Number.POSITIVE_INFINITY });
   const appliedIndex = readAppliedIndex(backend);
   const { generations, oldWitnesses } = membership;
-  const history = { raftLog, appliedIndex, membership: { generations, oldWitnesses } };
+  const history = { raftLog, appliedIndex, membership: { generations, witness: membership.witness, oldWitnesses } };
   const commit = Math.max(raftLog.initialState().hardState.commit, appliedIndex);
 
   let index = Math.max(raftLog.lastIndex(), appliedIndex);
@@ -96,7 +96,7 @@ function followLog(backend: Backend, { raftLog, memberId }: { raftLog: MemorySto
     }
 
     if (generation !== undefined) membership.applyGeneration(generation);
-    if (setting !== undefined) membership.applyWitness(setting.change, setting.index, setting);
+    if (setting !== undefined) membership.applyWitness(setting.change, setting.index);
     if (change !== undefined && membership.validate(change) === undefined) membership.apply(change);
     if (isCommitted || membership.witness !== undefined) witness = membership.witness;
   }

@@ -33,7 +33,6 @@ export {
 export type { DowngradeInfo, MemberAttributes, MembershipChange, MembershipRefusal } from "./membership.ts";
 export { Membership, MembershipCorruptionError, refusalForClients } from "./membership.ts";
 export {
-  changeOldWitnesses,
   decodeOldWitnessChange,
   type FenceOwner,
   type OldWitness,
