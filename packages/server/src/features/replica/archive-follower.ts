@@ -16,6 +16,7 @@ import {
   checkUndisputed,
   chooseTimeline,
   type EntryRun,
+  findEarlierSplit,
   fingerprintOf,
   isArchiveDamage,
   listTimelines,
@@ -55,6 +56,8 @@ const pollMsMax = 750;
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapTimeoutMs = 3_000;
+/** How long a split is reported after a promotion was requested, so that the member which serves that request sees it. */
+const splitReportMs = 5_000;
 
 /** Copies the primary's archive into the replica for one term of leadership, from `run` to `stop`. */
 export class ArchiveFollower {
@@ -65,6 +68,10 @@ export class ArchiveFollower {
   #checkedMs = Number.NEGATIVE_INFINITY;
   #primary: PrimaryWatch | undefined;
   #refreshCount = 0;
+  /** Whether a promotion was requested since the last search for a recent split. */
+  #needsSplitSearch = false;
+  /** The split that the last search has found, and the time until which it is reported. */
+  #split: { readonly reason: string; readonly untilMs: number } | undefined;
   /** The time since which the entries after the replica's position have been unreadable. */
   #stuckSinceMs: number | undefined;
 
@@ -138,7 +145,10 @@ export class ArchiveFollower {
   /** Copies new entries, and proposes a status check about once a second. While the primary is idle, only its heartbeats are polled. */
   async #follow(primary: PrimaryWatch): Promise<void> {
     const { clock, propose, machine } = this.#parts;
-    if (machine.refreshCount !== this.#refreshCount) primary.refresh();
+    if (machine.refreshCount !== this.#refreshCount) {
+      primary.refresh();
+      this.#needsSplitSearch = true;
+    }
     this.#refreshCount = machine.refreshCount;
 
     const work = await primary.poll();
@@ -156,6 +166,8 @@ export class ArchiveFollower {
     if (successor !== undefined) return await this.#load(successor, this.#usable(successor.checkpoints));
 
     const check = primary.check(this.#index);
+    if (this.#needsSplitSearch) await this.#searchSplit(primary);
+    if (this.#split !== undefined && clock.nowMs() < this.#split.untilMs) throw new ArchiveError(this.#split.reason);
     if (clock.nowMs() - this.#checkedMs < checkMs - pollMsMin && machine.record?.idleAtMs === check.idleAtMs) return;
 
     this.#checkedMs = clock.nowMs();
@@ -169,6 +181,17 @@ export class ArchiveFollower {
   #usable(checkpoints: readonly CheckpointInfo[]): CheckpointInfo[] {
     const revisionMin = this.#parts.machine.record?.position?.revision ?? 0;
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
+  }
+
+  /** Looks for a split shortly before the replica's position. Only an operator can tell whether the replica has the right side of it. */
+  async #searchSplit({ timeline }: PrimaryWatch): Promise<void> {
+    const { machine, clock } = this.#parts;
+    const position = required(machine.record?.position, "a following replica has a position");
+    const checkpoints = (await timeline.checkpoints()).toReversed();
+
+    const reason = await findEarlierSplit({ timeline, checkpoints }, position);
+    this.#split = reason === undefined ? undefined : { reason, untilMs: clock.nowMs() + splitReportMs };
+    this.#needsSplitSearch = false;
   }
 
   /** Replaces a disputed state with an undisputed checkpoint. Throws the dispute if there is none that the replica can use. */

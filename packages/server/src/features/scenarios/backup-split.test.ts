@@ -117,6 +117,23 @@ test("a restore into a split fails, and names both objects and the points on eit
   assert.match(archive.warnings.join(), new RegExp(`was split after index ${own.index - 1}`));
 });
 
+test("a restore warns of a recent split, even if several snapshots follow it", async () => {
+  const { archive, write, repeat, idle } = await fixture();
+  const { index } = await write(2);
+  await write();
+  await repeat({ first: index, last: index, split: index });
+  await idle();
+
+  // A deleted segment makes the uploader write one more snapshot.
+  const deleted = await write();
+  await write();
+  archive.objects.delete(deleted.name);
+  assert.equal(await idle(), 3);
+
+  await archive.restore();
+  assert.match(archive.warnings.join(), /was split after index/);
+});
+
 test("a long segment that is listed after the target counts, but only from its first differing entry", async () => {
   const { archive, write, repeat, refused } = await fixture();
   const { index: first } = await write();

@@ -343,6 +343,16 @@ test("a replica that has followed the other side is promoted only with --force, 
   assert.match(record().problem, /different histories/);
 });
 
+test("a promotion soon after a settled split needs --force, because the side that kept the timeline may be a clone", async () => {
+  const { sites, primary, record, promote } = await followOtherSide(1);
+  await sites.propose(primary, put("own"));
+  await sites.until(() => record().source?.position?.index === primary.appliedIndex && record().problem === "");
+  await sites.pass(1_000);
+
+  await assert.rejects(promote(), /was split after index.*--force/);
+  await sites.finish(sites.replicas[0]!.replica.promote(nobody, { force: true, bumpRevision: 0 }));
+});
+
 test("a new replica does not load the other side's checkpoint", async () => {
   const sites = new Sites();
   const primary = await sites.startPrimary({ snapshotIntervalMs: 1e9 });

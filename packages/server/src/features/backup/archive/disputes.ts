@@ -7,10 +7,13 @@
 
 import { ArchiveDivergenceError, isArchiveDamage } from "./archive-error.ts";
 import type { Heartbeat } from "./heartbeat.ts";
-import type { CheckpointInfo, SegmentInfo } from "./object-names.ts";
+import type { ArchivePoint, CheckpointInfo, SegmentInfo } from "./object-names.ts";
 import { type Doubt, findConflict, intactSegmentsOf, type Overlap, overlapsOf, type ReplayRange } from "./overlaps.ts";
 import { fingerprintAt } from "./segment.ts";
 import type { ReadPosition, Timeline } from "./timeline.ts";
+
+/** How long a side must have gone on after a split before its state is used without a warning. */
+const recentSplitMs = 3_600_000;
 
 /** The last entry of a state. Its fingerprint is undefined or empty if it is unknown. */
 export interface LastEntry extends ReadPosition {
@@ -77,26 +80,27 @@ export async function checkUndisputed(checkpoint: CheckpointInfo, source: Timeli
 }
 
 /**
- * Returns a warning if segments show a split between `checkpoint` and the next older one of `checkpoints`, which are sorted newest
- * first. A restore from there has only one side.
+ * Returns a warning if segments show a split shortly before `point`, even a settled one: the side that kept the timeline may be a
+ * clone. The search starts at the newest of `checkpoints` that is `recentSplitMs` older, or else at the oldest. They are sorted newest first.
  */
 export async function findEarlierSplit(
   { timeline, checkpoints }: { readonly timeline: Timeline; readonly checkpoints: readonly CheckpointInfo[] },
-  checkpoint: CheckpointInfo,
+  point: Pick<ArchivePoint, "index" | "timeMs">,
 ): Promise<string | undefined> {
-  const previous = checkpoints.find(({ index }) => index < checkpoint.index);
-  if (previous === undefined) return undefined;
+  const earlier = checkpoints.filter(({ index }) => index < point.index);
+  const start = earlier.find(({ timeMs }) => timeMs <= point.timeMs - recentSplitMs) ?? earlier.at(-1);
+  if (start === undefined) return undefined;
 
   const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(previous.index)) {
-    if (segment.firstIndex > checkpoint.index) break;
+  for await (const segment of timeline.segments(start.index)) {
+    if (segment.firstIndex > point.index) break;
     segments.push(segment);
   }
 
-  const range = { afterIndex: previous.index, throughIndex: checkpoint.index };
+  const range = { afterIndex: start.index, throughIndex: point.index };
   const split = await findConflict(overlapsOf(segments), range, intactSegmentsOf(timeline));
   if (split === undefined) return undefined;
-  return `the cluster was split after index ${split.safeIndex}, and only the side that kept the timeline is restored: ${split.reason}`;
+  return `the cluster was split after index ${split.safeIndex}, and this state has only the side that kept the timeline: ${split.reason}`;
 }
 
 /** Downloads those of `segments` that hold or continue the index of `entry`, and compares them with it. */
