@@ -157,15 +157,3 @@ export function electionTicks(options: Pick<MemberOptions, "electionMs" | "heart
 export function requestTimeoutMs({ electionMs }: Pick<MemberOptions, "electionMs">): number {
   return 5_000 + 2 * electionMs;
 }
-
-/** Returns the paths in a data directory. The layout is etcd's, except that `store` replaces `snap/db`. */
-export function memberPaths(options: Pick<MemberOptions, "dataDir" | "walDir">) {
-  const member = `${options.dataDir}/member`;
-  return {
-    member,
-    wal: options.walDir ?? `${member}/wal`,
-    snapshots: `${member}/snap`,
-    store: `${member}/store`,
-    quarantine: `${member}/quarantine.json`,
-  } as const;
-}

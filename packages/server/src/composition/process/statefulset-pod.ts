@@ -153,10 +153,8 @@ export class StatefulSetPod {
   /** Returns whether the volume has a WAL or a store. The files of an interrupted restore do not count: the next restore discards them. */
   async #hasData(): Promise<boolean> {
     const exists = async (path: string) => (await this.#ports.disk.stat(path)) !== undefined;
-    const { wal, store } = memberPaths(this.#config);
-    return (
-      ((await exists(wal)) || (await exists(store))) && !(await exists(`${this.#config.dataDir}/RESTORE_INCOMPLETE`))
-    );
+    const { wal, store, restoreMarker } = memberPaths(this.#config);
+    return ((await exists(wal)) || (await exists(store))) && !(await exists(restoreMarker));
   }
 
   #joining(size: number, { mayBootstrap = false } = {}): ServerConfig {

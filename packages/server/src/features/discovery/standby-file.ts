@@ -2,10 +2,11 @@
  * `standby_info` in the data directory: marks this machine as a standby, and holds the last known state of its cluster. It is replaced
  * atomically, by a rename.
  */
+import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { machinesIn, type StandbyInfo } from "./stand-by.ts";
 
-const pathOf = (dataDir: string) => `${dataDir}/standby_info`;
+const pathOf = (dataDir: string) => memberPaths({ dataDir }).standbyInfo;
 
 /** Reads the file. Returns undefined if it is missing or invalid, in which case the machine tries to join. */
 export async function readStandbyFile(disk: Disk, dataDir: string): Promise<StandbyInfo | undefined> {

@@ -98,5 +98,5 @@ export function writeIncarnations(disk: Disk, options: MemberOptions, record: In
 }
 
 function pathOf(options: MemberOptions): string {
-  return `${memberPaths(options).member}/incarnation.json`;
+  return memberPaths(options).incarnation;
 }

@@ -34,5 +34,5 @@ export async function writeIntent(disk: Disk, options: MemberOptions, intent: Jo
 }
 
 function pathOf(options: MemberOptions): string {
-  return `${memberPaths(options).member}/join.json`;
+  return memberPaths(options).joinIntent;
 }

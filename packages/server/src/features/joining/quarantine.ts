@@ -145,6 +145,6 @@ async function removeDecision(disk: Disk, dataDir: string): Promise<void> {
 
 /** Returns the path of the quarantine file or, with `decision`, of the file that records that decision. */
 function pathOf(dataDir: string, decision?: Quarantine["decision"]): string {
-  const { member, quarantine } = memberPaths({ dataDir, walDir: undefined });
-  return decision === undefined ? quarantine : `${member}/quarantine.${decision}`;
+  const paths = memberPaths({ dataDir });
+  return decision === undefined ? paths.quarantine : paths.decision[decision];
 }

@@ -272,5 +272,5 @@ function folderOf(url: string): string {
 
 /** Returns the path of the marker file of a start with `--force-new-cluster`. It holds the data directory's path, to detect copies. */
 function flagMarkPath(options: MemberOptions): string {
-  return `${memberPaths(options).member}/FORCED`;
+  return memberPaths(options).forcedMarker;
 }

@@ -86,5 +86,5 @@ export class TermSamples {
 }
 
 function pathOf(options: MemberOptions): string {
-  return `${memberPaths(options).member}/term-samples`;
+  return memberPaths(options).termSamples;
 }

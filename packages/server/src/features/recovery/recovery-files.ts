@@ -80,13 +80,13 @@ export async function removeRequest(disk: Disk, dataDir: string): Promise<boolea
 
 /** Returns whether a `--once` token was used on this volume. */
 export async function isTokenUsed(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<boolean> {
-  const used = (await readTextFile(disk, `${dataDir}/recovery-tokens`)) ?? "";
+  const used = (await readTextFile(disk, memberPaths({ dataDir }).recoveryTokens)) ?? "";
   return used.split("\n").includes(JSON.stringify(once));
 }
 
 /** Records durably that a `--once` token was used. */
 export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: string; once: string }): Promise<void> {
-  const path = `${dataDir}/recovery-tokens`;
+  const path = memberPaths({ dataDir }).recoveryTokens;
   const used = (await readTextFile(disk, path)) ?? "";
   await replaceTextFile(disk, { path, text: `${used}${JSON.stringify(once)}\n` });
 }
@@ -110,12 +110,12 @@ export async function recordLocations(disk: Disk, dataDir: string, { walDir, bac
 
 /** Records durably that the data directory is a drill's copy of a member that has this backup URL. */
 export function markDrill(disk: Disk, dataDir: string, backupUrl: string): Promise<void> {
-  return replaceTextFile(disk, { path: `${memberDir(dataDir)}/DRILL`, text: backupUrl });
+  return replaceTextFile(disk, { path: memberPaths({ dataDir }).drillMarker, text: backupUrl });
 }
 
 /** Returns the backup URL that `markDrill` has recorded, if any. */
 export function readDrillMark(disk: Disk, dataDir: string): Promise<string | undefined> {
-  return readTextFile(disk, `${memberDir(dataDir)}/DRILL`);
+  return readTextFile(disk, memberPaths({ dataDir }).drillMarker);
 }
 
 /** Returns the fields of the JSON object in a file's text, or undefined if it is malformed. */
@@ -137,11 +137,11 @@ function textsByKey(value: unknown): Record<string, string> | undefined {
 }
 
 function requestPath(dataDir: string): string {
-  return `${memberDir(dataDir)}/RECOVER_QUORUM`;
+  return memberPaths({ dataDir }).recoveryRequest;
 }
 
 function locationsPath(dataDir: string): string {
-  return `${memberDir(dataDir)}/locations.json`;
+  return memberPaths({ dataDir }).locations;
 }
 
 function memberDir(dataDir: string): string {

@@ -33,7 +33,7 @@ export class RecoveryTrigger {
   constructor(ports: TriggerPorts, directories: Directories) {
     this.#ports = ports;
     this.#directories = directories;
-    this.#path = `${directories.dataDir}/recover-quorum`;
+    this.#path = memberPaths(directories).recoveryTrigger;
   }
 
   /**

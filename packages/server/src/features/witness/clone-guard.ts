@@ -5,6 +5,7 @@
  * at most one can keep renewing the token.
  */
 
+import { pathsInMember } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
@@ -23,7 +24,7 @@ const roundsMax = 4;
 
 /** Returns the path of a member's token file, given the folder `member` of its data directory. */
 export function tokenPathIn(memberDir: string): string {
-  return `${memberDir}/witness-token`;
+  return pathsInMember(memberDir).witnessToken;
 }
 
 /** Renews and verifies one member's token in one witness store. */

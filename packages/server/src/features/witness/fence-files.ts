@@ -6,8 +6,10 @@
  *   member/witness-fence-overruled    the last ones that an operator has overruled on it, oldest first
  *   member/witness-takeover           the ID of a witness and an overruled fence, until the cluster has recorded that decision
  */
+
 import { decodeWitnessRecord, isFenced } from "@etcd-ts/raft";
 import { equalBytes } from "../../lib/bytes.ts";
+import { pathsInMember } from "../../member/index.ts";
 import { type Disk, DiskError, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId, parseId } from "../../state/membership/index.ts";
 
@@ -35,12 +37,12 @@ export function fenceText(payload: Uint8Array): string {
 
 /** Returns the texts of the fences that this data directory may have written. */
 export function readOwnFences({ disk, memberDir }: MemberFolder): Promise<string[]> {
-  return readLines(disk, `${memberDir}/witness-fence`);
+  return readLines(disk, pathsInMember(memberDir).ownFences);
 }
 
 /** Durably replaces the list of this data directory's own fences. */
 export function writeOwnFences({ disk, memberDir }: MemberFolder, texts: readonly string[]): Promise<void> {
-  return replaceTextFile(disk, { path: `${memberDir}/witness-fence`, text: `${texts.join("\n")}\n` });
+  return replaceTextFile(disk, { path: pathsInMember(memberDir).ownFences, text: `${texts.join("\n")}\n` });
 }
 
 /** Records durably that an operator has chosen this member's history in spite of a fence. */
@@ -49,7 +51,7 @@ export async function overruleFence(
   { witnessId, fence }: { readonly witnessId: string | undefined; readonly fence: string },
 ): Promise<void> {
   if (witnessId !== undefined) await appendLine(folder.disk, takeoverPath(folder), `${witnessId} ${fence}`);
-  await appendLine(folder.disk, `${folder.memberDir}/witness-fence-overruled`, fence);
+  await appendLine(folder.disk, pathsInMember(folder.memberDir).overruledFences, fence);
 }
 
 /** Returns the overruled fences whose takeover the cluster may not have recorded yet. */
@@ -68,7 +70,7 @@ export function removeTakeovers(folder: MemberFolder): Promise<void> {
 
 /** Returns the texts of the fences that an operator has overruled, oldest first. */
 export function readOverruledFences({ disk, memberDir }: MemberFolder): Promise<string[]> {
-  return readLines(disk, `${memberDir}/witness-fence-overruled`);
+  return readLines(disk, pathsInMember(memberDir).overruledFences);
 }
 
 /** Returns the IDs of the members whose recoveries wrote the fences that an operator has overruled. */
@@ -92,7 +94,7 @@ export class FenceMemory {
 
   private constructor(folder: MemberFolder, witnessId: bigint) {
     this.#folder = folder;
-    this.#path = `${folder.memberDir}/witness-fence-seen`;
+    this.#path = pathsInMember(folder.memberDir).seenFence;
     this.#witnessId = formatId(witnessId);
   }
 
@@ -133,7 +135,7 @@ export class FenceMemory {
 }
 
 function takeoverPath({ memberDir }: MemberFolder): string {
-  return `${memberDir}/witness-takeover`;
+  return pathsInMember(memberDir).witnessTakeovers;
 }
 
 function isFence(payload: Uint8Array): boolean {

@@ -47,7 +47,7 @@ export class StoreComparison {
   private constructor(member: Member, place: WitnessPlace) {
     this.#member = member;
     this.#place = place;
-    this.#path = `${memberPaths(member.options).member}/witness-split`;
+    this.#path = memberPaths(member.options).witnessSplit;
   }
 
   /** Why the member must not use the witness; undefined if no voter is known to have another store. */

@@ -12,7 +12,7 @@ import { StallGuard } from "../election/stall-guard.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { LocalState } from "../local-state.ts";
 import type { MemberCore } from "../member-core.ts";
-import { memberPaths } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { memoryBudgets } from "../memory-budgets.ts";
 import type { CreateReplication, Replication } from "../replication.ts";
 import { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";

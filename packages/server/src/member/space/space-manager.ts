@@ -2,7 +2,7 @@
 
 import type { Timer } from "../../ports/index.ts";
 import type { MemberCore } from "../member-core.ts";
-import { memberPaths } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { AutoDefrag, type DefragObstacle } from "./auto-defrag.ts";
 import { AutoDisarm } from "./auto-disarm.ts";
 import { CompactionGrace } from "./compaction-grace.ts";

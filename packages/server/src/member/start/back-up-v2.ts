@@ -10,7 +10,7 @@ import { ended } from "../../lib/ended.ts";
 import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, type Random } from "../../ports/index.ts";
 import { isV2Change } from "../../state/apply/index.ts";
 import { SnapshotFiles, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
-import { memberPaths } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { buildDirectory, type DirectoryPaths, refuseIncomplete } from "./new-directory.ts";
 import type { StoragePorts } from "./open-storage.ts";
 
@@ -49,7 +49,7 @@ export async function backUpV2(ports: BackupPorts, { from, to }: Backup): Promis
 /** Locks the data directory. Returns undefined if the member is running, or if it is Go etcd, which has no lock file to check. */
 async function lockIfStopped(disk: Disk, dataDir: string): Promise<DirectoryLock | undefined> {
   // Do not create a lock file: if root created one in Go etcd's directory, the directory's owner could no longer migrate it.
-  if ((await disk.stat(`${dataDir}/LOCK`)) === undefined) return undefined;
+  if ((await disk.stat(memberPaths({ dataDir }).lock)) === undefined) return undefined;
 
   try {
     return await disk.lockDirectory(dataDir);

@@ -29,7 +29,8 @@ import { Membership, type ReadonlyMember } from "../../state/membership/index.ts
 import { appliedPairs, readAppliedIndex } from "../../state/mvcc/index.ts";
 import { firstReleaseWithoutTree, recordIndexMarker, V2Store } from "../../state/v2/index.ts";
 import { readDatabase, UnsupportedDatabaseError } from "../../storage/bolt/index.ts";
-import { type LocalPorts, type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { LocalPorts, MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { writeRefused } from "../requests/refused-changes.ts";
 import { takeMembers } from "./members-in-tree.ts";

@@ -12,7 +12,8 @@ import { type Backend, type DiskFile, StoreCorruptionError } from "../../ports/i
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex, writeApplied } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { takeMembers, versionPath } from "./members-in-tree.ts";
 import type { MemberStorage } from "./open-storage.ts";

@@ -2,7 +2,8 @@
 
 import type { Disk } from "../../ports/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 
 /** Returns the error for member data at `path` whose WAL is not in `wal`. */
 export function missingLog({ path, wal }: { readonly path: string; readonly wal: string }): Error {
@@ -37,7 +38,7 @@ export async function refuseStoreWithoutLog(
 
 /** Returns the path of the file that marks a data directory as the local cache of a PostgreSQL journal. */
 export function journalMarkerPath(options: Pick<MemberOptions, "dataDir" | "walDir">): string {
-  return `${memberPaths(options).member}/journal`;
+  return memberPaths(options).journalMarker;
 }
 
 /** Returns whether the data directory belongs to a member that uses a PostgreSQL journal. */

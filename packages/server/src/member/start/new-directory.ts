@@ -4,7 +4,8 @@
  * everything else is durable. No member starts on a directory with the marker, and the next build discards what an interrupted one left.
  */
 import { type DirectoryLock, type Disk, DiskError, type DiskFile, diskErrorCodes } from "../../ports/index.ts";
-import { type MemberOptions, memberPaths } from "../member-options.ts";
+import type { MemberOptions } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 
 /** A data directory, and its WAL directory if that is elsewhere. */
 export type DirectoryPaths = Pick<MemberOptions, "dataDir" | "walDir">;
@@ -15,14 +16,13 @@ export interface NewDirectory extends DirectoryPaths {
   readonly allowsOtherFiles?: boolean;
 }
 
-const markerName = "RESTORE_INCOMPLETE";
 const noteBytesMax = 65_536;
 /** Entries that a file system creates on an empty volume. They are never read or removed. */
 const volumeNames: readonly string[] = ["lost+found", ".snapshot", ".zfs"];
 
 /** Throws if a restore or a v2 backup into this directory is running or was interrupted. */
 export async function refuseIncomplete(disk: Disk, dataDir: string): Promise<void> {
-  const marker = `${dataDir}/${markerName}`;
+  const marker = memberPaths({ dataDir }).restoreMarker;
   if ((await disk.stat(marker)) === undefined) return;
   throw new Error(
     `the restore into data-dir "${dataDir}" has not finished (${marker} exists): ` +
@@ -36,7 +36,7 @@ export async function refuseIncomplete(disk: Disk, dataDir: string): Promise<voi
  */
 export async function buildDirectory(disk: Disk, target: NewDirectory, fill: () => Promise<void>): Promise<void> {
   const { dataDir } = target;
-  const markerPath = `${dataDir}/${markerName}`;
+  const markerPath = memberPaths({ dataDir }).restoreMarker;
   const isDirectory = (await disk.stat(dataDir))?.kind === "directory";
   const isRetry = isDirectory && (await disk.stat(markerPath)) !== undefined;
 
@@ -127,10 +127,10 @@ async function lockUnused(disk: Disk, build: Build): Promise<DirectoryLock> {
 }
 
 async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: NewDirectory): Promise<void> {
-  const { member } = memberPaths({ dataDir, walDir });
+  const { member, lock, restoreMarker } = memberPaths({ dataDir, walDir });
   const isExpected = (path: string) =>
     allowsOtherFiles === true ||
-    [member, `${dataDir}/LOCK`, `${dataDir}/${markerName}`].includes(path) ||
+    [member, lock, restoreMarker].includes(path) ||
     (walDir !== undefined && normalized(path) === normalized(walDir));
 
   const used =
@@ -176,9 +176,9 @@ async function discard(disk: Disk, target: DirectoryPaths): Promise<void> {
 
 async function missingPaths(disk: Disk, target: DirectoryPaths): Promise<string[]> {
   const { dataDir } = target;
-  const { member, wal } = memberPaths(target);
+  const { member, wal, lock } = memberPaths(target);
   const missing: string[] = [];
-  for (const path of [wal, member, `${dataDir}/LOCK`, dataDir]) {
+  for (const path of [wal, member, lock, dataDir]) {
     if ((await disk.stat(path)) === undefined) missing.push(path);
   }
   return missing;

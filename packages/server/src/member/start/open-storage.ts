@@ -10,7 +10,8 @@ import { MemoryStorage, type Snapshot } from "@etcd-ts/raft";
 import { waitMs } from "../../lib/wait.ts";
 import { type DirectoryLock, type Disk, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { type OpenedWal, SnapshotFiles, Wal, WalCorruptionError, type WalTuning } from "../../storage/wal/index.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 
 /** The member ID and cluster ID. They are written to the WAL when it is created and never change. */
 export interface Identity {

@@ -8,7 +8,8 @@
 import { EntryType, type MemoryStorage, noNode, type Snapshot } from "@etcd-ts/raft";
 import type { Backend, Disk, PeerNetwork } from "../../ports/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { recordSnapshot, type SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";
 import type { MemberStorage } from "./open-storage.ts";
@@ -25,7 +26,7 @@ export interface StartingMember {
 
 /** Returns the path where a corrupt store is kept until it has been rebuilt. */
 export function damagedStorePath(dataDir: string): string {
-  return `${memberPaths({ dataDir, walDir: undefined }).store}.corrupt`;
+  return memberPaths({ dataDir }).damagedStore;
 }
 
 /** Moves the store of a stopped member aside, so that its next start rebuilds it. The caller has locked the directory. */

@@ -34,7 +34,8 @@ import {
 } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../member-options.ts";
+import type { MemberOptions, MemberPorts } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { writeConfState } from "../requests/conf-state-record.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
 import { bootstrapPeers } from "./bootstrap-peers.ts";

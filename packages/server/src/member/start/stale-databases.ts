@@ -3,7 +3,7 @@
  * job that backs up `member/snap/db` by copying it would keep saving old data and report success.
  */
 import { DiskError } from "../../ports/index.ts";
-import { memberPaths } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { type DatabaseImport, openDatabase } from "./import-database.ts";
 
 /** Matches Go etcd's database, its temporary defragmentation and snapshot transfer files, and received snapshots. */

@@ -9,13 +9,8 @@ import type { CreateMember } from "../create-member.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
 import type { Member } from "../member.ts";
-import {
-  type LocalPorts,
-  type MemberOptions,
-  type MemberPorts,
-  memberPaths,
-  requestTimeoutMs,
-} from "../member-options.ts";
+import { type LocalPorts, type MemberOptions, type MemberPorts, requestTimeoutMs } from "../member-options.ts";
+import { memberPaths } from "../member-paths.ts";
 import { raftReplication } from "../raft/raft-replication.ts";
 import { RequestIds } from "../requests/pending-requests.ts";
 import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
