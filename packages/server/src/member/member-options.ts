@@ -118,6 +118,8 @@ export interface MemberOptions {
   readonly compactionBatchLimit: number;
   /** Maximum number of keys that applying an entry reads or deletes before it yields. Only tests set it. */
   readonly applySliceKeys?: number;
+  /** Time between the checkpoints of a lease. Default: 5 minutes. Only tests set it. */
+  readonly leaseCheckpointMs?: number;
   readonly compactionSleepMs: number;
   readonly autoCompaction: AutoCompactionPolicy;
   /** Whether the member defragments its store when that is worthwhile. */

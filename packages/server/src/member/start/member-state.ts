@@ -51,6 +51,7 @@ export type StateOptions = Pick<
   | "compactionSleepMs"
   | "compactionBatchLimit"
   | "applySliceKeys"
+  | "leaseCheckpointMs"
   | "maxRequestBytes"
   | "watchProgressNotifyIntervalMs"
   | "authTokenTtlSeconds"
@@ -72,7 +73,8 @@ export function openState(ports: StatePorts, options: StateOptions, source: Stat
   );
 
   const minTtl = minLeaseTtl({ electionTicks: electionTicks(options), tickMs: options.heartbeatMs });
-  const lessor = Lessor.open({ backend, clock, log, metrics, options: { minTtl } });
+  const checkpointIntervalMs = options.leaseCheckpointMs;
+  const lessor = Lessor.open({ backend, clock, log, metrics, options: { minTtl, checkpointIntervalMs } });
   attachLeases(store, lessor);
 
   const alarms = new Alarms({ backend, metrics });

@@ -55,7 +55,7 @@ export interface LessorOptions {
   /** Minimum TTL in seconds; see `minLeaseTtl`. */
   readonly minTtl: number;
   /** Time between checkpoints of a lease; 0 turns them off. Default 5 minutes. */
-  readonly checkpointIntervalMs?: number;
+  readonly checkpointIntervalMs?: number | undefined;
   /** Maximum number of leases that expire per second after a leader change. Default 750. */
   readonly expiriesPerSecond?: number;
 }
