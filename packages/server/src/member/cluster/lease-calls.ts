@@ -77,11 +77,14 @@ export class LeaseCalls {
     if (!withdrawCheckpoint) return { ttl };
 
     const checkpoint = LeaseCheckpointRequest.create({ checkpoints: [{ id, remainingTtl: 0 }] });
-    return new Promise((resolve) => {
-      this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(checkpoint), (error) =>
-        resolve(error === undefined ? { ttl } : "notLeader"),
-      );
+    const onWithdrawn = lessor.beginWithdrawal(id);
+    const error = await new Promise((resolve) => {
+      this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(checkpoint), resolve);
     });
+    if (error !== undefined) return "notLeader";
+
+    onWithdrawn();
+    return { ttl };
   }
 
   /** Returns the remaining and granted TTL of a lease, or `undefined` if the lease does not exist. */

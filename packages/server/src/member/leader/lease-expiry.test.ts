@@ -26,6 +26,7 @@ function fixture() {
     },
   });
   expiry.lead(0);
+  asked.pop()!(true);
   lessor.grant(1n, 10);
   lessor.grant(2n, 10);
   return { clock, expiry, lessor, asked, revoked, cluster };
@@ -75,4 +76,19 @@ test("lease checkpoints are written only while every member is known to run etcd
   assert.equal(countAfter(false, 301_000), 1);
   assert.equal(countAfter(true, 1000), 0);
   assert.equal(countAfter(true, 301_000), 0);
+});
+
+test("a new leader starts the countdowns only when it has applied the log, and retries that check", () => {
+  const { clock, expiry, lessor, asked } = fixture();
+  lessor.checkpoint(1n, 1);
+  expiry.lead(0);
+  clock.advance(5_000);
+  asked.pop()!(false);
+  assert.deepEqual(lessor.keepAlive(2n), { outcome: "notLeader" });
+
+  clock.advance(500);
+  lessor.checkpoint(1n, 0);
+  asked.pop()!(true);
+  assert.equal(lessor.timeToLive(1n)?.ttl, 10);
+  assert.deepEqual(asked, []);
 });

@@ -19,7 +19,7 @@ const checkpointsPerRoundMax = 500;
 export interface LeaseExpiryParts {
   readonly clock: Clock;
   readonly lessor: Lessor;
-  /** Confirms with a quorum that this member is still the leader. */
+  /** Confirms with a quorum that this member is still the leader, and waits until every committed entry is applied. */
   confirmLeadership(done: (leads: boolean) => void): void;
   /** Returns whether any member runs Go etcd; undefined if no Go member is known, but some member's release is unknown. */
   hasGoMember(): boolean | undefined;
@@ -39,12 +39,23 @@ export class LeaseExpiry {
     this.#parts = parts;
   }
 
-  /** Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the election. */
+  /**
+   * Starts lease expiry when this member becomes the leader. Leases are extended by `extendMs` to make up for the election.
+   * The countdowns start only when the entries of earlier terms are applied: one of them may withdraw the checkpoint of a lease
+   * whose renewal was acknowledged.
+   */
   lead(extendMs: number): void {
-    this.#epoch++;
-    if (this.#ticker === undefined) this.#tick();
-    this.#parts.lessor.promote(extendMs);
-    this.#timer ??= this.#parts.clock.setTimer(intervalMs, () => this.#round());
+    const { clock, lessor } = this.#parts;
+    this.follow();
+    this.#tick();
+
+    const epoch = this.#epoch;
+    this.#parts.confirmLeadership((leads) => {
+      if (epoch !== this.#epoch) return;
+
+      if (leads) lessor.promote(extendMs);
+      this.#timer = clock.setTimer(intervalMs, () => (leads ? this.#round() : this.lead(extendMs)));
+    });
   }
 
   /** Stops lease expiry, on loss of leadership or at shutdown. */
@@ -73,6 +84,7 @@ export class LeaseExpiry {
     const nowMs = this.#parts.lessor.clock.nowMs();
     this.#revoke(this.#parts.lessor.expired(nowMs, revokesPerRoundMax));
     const due = this.#dueCheckpoints(nowMs);
+    for (const checkpoint of due) this.#parts.lessor.noteProposed(checkpoint);
     if (due.length > 0) {
       const checkpoints = due.map(({ id, remainingTtl }) => ({ id, remainingTtl }));
       this.#parts.proposeCheckpoint(LeaseCheckpointRequest.encode(LeaseCheckpointRequest.create({ checkpoints })));

@@ -33,8 +33,8 @@ export type GrantOutcome =
   | { readonly outcome: "leaseExists" | "leaseTtlTooLarge" | "leaseNotFound" };
 
 /**
- * The outcome of a lease renewal. If `withdrawCheckpoint` is true, other members still hold a checkpoint with a shorter remaining
- * TTL. The caller must then respond to the client only after a checkpoint of 0 has been applied, or the lease could expire early
+ * The outcome of a lease renewal. If `withdrawCheckpoint` is true, a checkpoint with a shorter remaining TTL is applied or may still
+ * commit. The caller must then respond to the client only after a checkpoint of 0 has been applied, or the lease could expire early
  * after a leader change.
  */
 export type KeepAliveOutcome =
@@ -85,6 +85,8 @@ export class Lessor {
   readonly #leases = new Map<bigint, Lease>();
   /** The IDs of the leases whose remaining TTL is recorded in a checkpoint. */
   readonly #checkpointed = new Set<bigint>();
+  /** The last checkpoint that this member proposed for each lease, until a later checkpoint of 0 is known to be applied. */
+  readonly #proposed = new Map<bigint, DueCheckpoint>();
   #held = new HeldKeys();
   /** The expiry and checkpoint queues. Empty unless this member is the leader. */
   readonly #queue: ExpiryQueue;
@@ -114,6 +116,7 @@ export class Lessor {
     this.demote();
     this.#leases.clear();
     this.#checkpointed.clear();
+    this.#proposed.clear();
     this.#held = new HeldKeys();
     this.#load();
   }
@@ -174,6 +177,7 @@ export class Lessor {
 
     this.#leases.delete(id);
     this.#checkpointed.delete(id);
+    this.#proposed.delete(id);
     this.#queue.remove(lease);
     this.#backend.delete(buckets.lease, leaseKey(id));
     this.#metrics.revoked.inc();
@@ -242,7 +246,8 @@ export class Lessor {
 
   /**
    * Starts every lease's countdown, when this member becomes leader. A lease gets its last checkpointed TTL or else its full TTL,
-   * plus `extendMs` for the time in which it could not be renewed. A repeated call restarts the countdowns.
+   * plus `extendMs` for the time in which it could not be renewed. A repeated call restarts the countdowns. Every entry of an earlier
+   * term must be applied first, because it may withdraw a checkpoint.
    */
   promote(extendMs: number): void {
     const nowMs = this.clock.nowMs();
@@ -281,7 +286,23 @@ export class Lessor {
     if (lease === undefined || lease.offered || lease.expiryMs <= nowMs) return { outcome: "leaseNotFound" };
     this.#queue.renew(lease, nowMs);
     this.#metrics.renewed.inc();
-    return { outcome: "renewed", ttl: lease.ttl, withdrawCheckpoint: lease.remainingTtl > 0 };
+    return { outcome: "renewed", ttl: lease.ttl, withdrawCheckpoint: lease.remainingTtl > 0 || this.#proposed.has(id) };
+  }
+
+  /** Records that this member proposes a checkpoint. A renewal must withdraw it even before it is applied. */
+  noteProposed(checkpoint: DueCheckpoint): void {
+    if (checkpoint.remainingTtl > 0) this.#proposed.set(checkpoint.id, checkpoint);
+  }
+
+  /**
+   * Returns the function to call when a checkpoint of 0 that is proposed now has been applied. It withdraws only the checkpoints
+   * that were proposed before it.
+   */
+  beginWithdrawal(id: bigint): () => void {
+    const last = this.#proposed.get(id);
+    return () => {
+      if (this.#proposed.get(id) === last) this.#proposed.delete(id);
+    };
   }
 
   /**
