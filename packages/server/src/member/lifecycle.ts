@@ -130,7 +130,7 @@ export class Lifecycle {
     replication.tick();
 
     if (leader.id !== 0n) requests.shareIndexMarker();
-    requests.proposer.schedule();
+    requests.proposer.tick();
     const expiredCount = requests.proposer.expire((request) => leaders.timeoutError(request));
     local.counters.proposalsFailed.inc(expiredCount);
 

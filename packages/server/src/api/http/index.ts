@@ -10,6 +10,7 @@ export type { Form } from "./form.ts";
 export { parseForm, parseMediaType } from "./form.ts";
 export type { RedirectForm } from "./go-url.ts";
 export { decodePath, escapeHtml, goRedirect, isLossyPath, withCleanPaths, withDecodablePaths } from "./go-url.ts";
+export { httpWaitOf } from "./http-wait.ts";
 export { atMostSafe, expirationAfter, parseUnsigned } from "./parameter-numbers.ts";
 export { pathProblem } from "./path-limits.ts";
 export {

@@ -2,7 +2,7 @@
 import { Request, type V2ErrorCode } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { isCreated, namespaces, nanosOf, type V2Failure, v2Methods } from "../../state/v2/index.ts";
-import { expirationAfter, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
+import { expirationAfter, httpWaitOf, isLossyPath, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { legacyEvent } from "./legacy-events.ts";
@@ -168,7 +168,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   if (redirect !== undefined) return redirect;
 
   const { member, traits } = call;
-  const isAwaited = () => !call.request.signal.aborted;
+  const isAwaited = httpWaitOf(call.request);
 
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) {

@@ -2,7 +2,7 @@
 import { Request } from "@etcd-ts/proto";
 import type { HttpRequest, HttpResponse } from "../../ports/index.ts";
 import { namespaces, nanosOf, type V2Event } from "../../state/v2/index.ts";
-import { atMostSafe, closeOnAbort, parseForm, parseUnsigned } from "../http/index.ts";
+import { atMostSafe, closeOnAbort, httpWaitOf, parseForm, parseUnsigned } from "../http/index.ts";
 import { propose } from "../v2/index.ts";
 import type { KeysCall, LegacyParts } from "./legacy-dialect.ts";
 import { v1Event } from "./legacy-events.ts";
@@ -108,7 +108,7 @@ async function dispatch(request: Request, call: KeysCall & { makesNode: boolean 
   if (redirect !== undefined) return redirect;
 
   const { member, traits } = call;
-  const isAwaited = () => !call.request.signal.aborted;
+  const isAwaited = httpWaitOf(call.request);
   const { event, failure } = await propose({ ...request, time: nanosOf(member.nowMs()) }, member, isAwaited);
   if (event !== undefined) return textResponse(v1Event(event, { traits, index: undefined }));
 

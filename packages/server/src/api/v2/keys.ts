@@ -19,7 +19,7 @@ import {
   v2Methods,
   type WatchRules,
 } from "../../state/v2/index.ts";
-import { encodesOnce, eventStream, failureResponse, parseForm, refuseMethod } from "../http/index.ts";
+import { encodesOnce, eventStream, failureResponse, httpWaitOf, parseForm, refuseMethod } from "../http/index.ts";
 import type { V2AuthGuard } from "./auth-guard.ts";
 import { isProblem, type KeysRequest, parseKeysRequest } from "./keys-request.ts";
 import { asFailure } from "./propose.ts";
@@ -103,7 +103,7 @@ function serve(http: HttpRequest, call: KeysCall): HttpResponse | Promise<HttpRe
     );
   }
 
-  const isAwaited = () => !http.signal.aborted;
+  const isAwaited = httpWaitOf(http);
   // `asFailure` converts a rejection here and not in `propose`, which saves one promise on every write.
   return member.propose(isRead ? { ...request, method: v2Methods.quorumGet } : request, isAwaited).then(
     (one) => respondWithResult(one, asked),

@@ -2,8 +2,10 @@
  * The member's interface for the HTTP APIs before v3. Reads and watches use the local tree, and every change goes
  * through the log. A request that the member cannot serve now fails with an `EtcdError`, whose text clients see.
  */
+
 import type { Request } from "@etcd-ts/proto";
 import type { Overload } from "../../features/limits/index.ts";
+import type { IsAwaited } from "../../member/index.ts";
 import type { AppendCounts, AppendRates, FollowerStats } from "../../ports/index.ts";
 import type {
   NodeView,
@@ -45,7 +47,7 @@ export interface V2Member {
   /** Returns the wall-clock time in milliseconds since the Unix epoch. */
   nowMs(): number;
   /** Proposes a request; resolves with the result of applying it. `isAwaited` returns false once the client has left. */
-  propose(request: Request, isAwaited?: () => boolean): Promise<V2Result>;
+  propose(request: Request, isAwaited?: IsAwaited): Promise<V2Result>;
   read(options: ReadOptions): V2Result;
   /** The scheduler and memory guard for large directory listings. If absent, such listings are served immediately. */
   readonly listings?: Overload & { isLarge(options: Pick<ReadOptions, "path" | "recursive">): boolean };

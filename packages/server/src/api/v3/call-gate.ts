@@ -182,7 +182,7 @@ export class CallGate implements V3Methods {
   /** Calls `proceed` when the election in progress has ended, or at once if no leader is expected. */
   #afterElection(call: AdmittedUnary, proceed: (call: AdmittedUnary) => void): void {
     const isAwaited = clientWaitOf(call);
-    const resume = () => (isAwaited() ? proceed(call) : call.fail(statusOf(etcdError("canceled"))));
+    const resume = () => (isAwaited(true) ? proceed(call) : call.fail(statusOf(etcdError("canceled"))));
     if (!this.#member.cluster.leaders.awaitLeader(resume)) proceed(call);
   }
 

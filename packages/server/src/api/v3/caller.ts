@@ -15,7 +15,7 @@ export interface CallPeer extends PeerInfo {
     readonly commonName: string;
     readonly uris?: readonly string[] | undefined;
     /** Returns whether the client has closed at least its half of the connection, which by itself does not cancel the call. */
-    hasLeft?(): boolean;
+    readonly hasLeft?: (() => boolean) | undefined;
   };
   /** Set for a call that another call makes internally, such as the Txn of a Lock call. */
   readonly isNested?: true;

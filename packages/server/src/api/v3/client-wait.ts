@@ -4,12 +4,5 @@ import type { CallPeer } from "./caller.ts";
 
 /** Returns a function that reports whether the client of a call still waits for the response. */
 export function clientWaitOf(call: { readonly cancelled: boolean; readonly peer: CallPeer }): IsAwaited {
-  return () => {
-    if (call.cancelled) return false;
-
-    // A nested call counts as awaited until the outer call cancels it, because the outer call's cleanup must run even after the client
-    // has left.
-    const { isNested, gateway } = call.peer;
-    return isNested === true || gateway?.hasLeft?.() !== true;
-  };
+  return (isLate) => !call.cancelled && !(isLate && call.peer.gateway?.hasLeft?.() === true);
 }

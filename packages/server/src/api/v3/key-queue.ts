@@ -62,7 +62,7 @@ export class KeyQueue {
   constructor(calls: LocalCalls, { caller, name }: { caller: Caller; name: Uint8Array }) {
     this.#calls = calls;
     this.#caller = caller;
-    this.#uncancellable = { ...caller, signal: neverAborted };
+    this.#uncancellable = withoutCancellation(caller);
     this.#prefix = joined([name, Uint8Array.of(slash)]);
     this.#prefixEnd = joined([name, Uint8Array.of(slash + 1)]);
   }
@@ -211,6 +211,13 @@ function createdAt(key: Uint8Array, createRevision: number): Compare {
 
 function headerOf({ header }: { header: ResponseHeader | undefined }): ResponseHeader {
   return header ?? { clusterId: 0n, memberId: 0n, revision: 0, raftTerm: 0 };
+}
+
+/** Returns a caller with the same identity whose calls run even after the client has cancelled or disconnected. */
+function withoutCancellation(caller: Caller): Caller {
+  const { gateway } = caller.peer;
+  const peer = gateway === undefined ? caller.peer : { ...caller.peer, gateway: { ...gateway, hasLeft: undefined } };
+  return { ...caller, peer, signal: neverAborted };
 }
 
 const neverAborted = { aborted: false, addEventListener() {}, removeEventListener() {} };

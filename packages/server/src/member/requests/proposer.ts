@@ -1,7 +1,7 @@
 /**
  * Collects the proposals of one event-loop turn and submits them to the replicated log together, so that they share one WAL append and
  * one fsync. Proposals stay queued while there is no leader or backend commits are lagging. A batch that the log proves lost returns
- * to the queue, with its original request IDs and deadlines (ADR 0035).
+ * to the queue, with its original request IDs and deadlines. A proposal whose client has given up is dropped (ADR 0035).
  *
  * Bounds: at most `countMax` pending proposals, and `queuedBytesMax` not yet submitted; timed-out proposals leave the queue. A
  * follower forwards each batch to the leader as one message, so a batch has at most `batchCountMax` entries and `batchBytesMax`
@@ -16,6 +16,7 @@ import type { LeaderView, ReplicatedLog, Submission } from "../replicated-log.ts
 import type { Services } from "../services.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
 import { isExemptField } from "./pause-exemptions.ts";
+import { PauseWindow } from "./pause-window.ts";
 import { PendingRequests, type ProposalDone, type ProposedV2 } from "./pending-requests.ts";
 import type { RequestTimes } from "./request-times.ts";
 
@@ -39,14 +40,16 @@ const ownFields: ReadonlySet<RequestField | undefined> = new Set<RequestField>([
   "alarm",
 ]);
 const ownBytesMax = 64 * 1024;
-/**
- * Time in the queue up to which a proposal is still submitted even if its client has disconnected. This allows for HTTP clients
- * that half-close the connection after their request, which looks the same as giving up.
- */
+/** Time in the queue after which a proposal counts as late. */
 const promptMs = 100;
+/** Time for which a proposal stays queued after a pause of the process, so that its cancellation can be read first. */
+const holdMs = 10;
 
-/** Returns whether a client still waits for its write. If not, the write is neither submitted late nor repeated. */
-export type IsAwaited = () => boolean;
+/**
+ * Returns whether a client still waits for its write. If not, the write is neither submitted nor repeated. An HTTP client
+ * that half-closes its connection after the request looks like one that gave up, so it counts as waiting unless `isLate`.
+ */
+export type IsAwaited = (isLate: boolean) => boolean;
 
 /** Called once with the outcome of a request: an error or the response. The response is undefined for request types that have none. */
 export type RequestDone<Field extends RequestField> = (
@@ -76,6 +79,8 @@ export interface ProposerOptions {
   readonly timeoutMs: number;
   readonly countMax: number;
   readonly entryBytesMax: number;
+  /** The interval of `tick`. If absent, pauses of the process are not detected. */
+  readonly tickMs?: number;
 }
 
 /** A request to be proposed. */
@@ -104,10 +109,15 @@ export class Proposer {
   /** The arrival time of the oldest queued proposal, or a lower bound for it. */
   #queuedSinceMs = 0;
   #isScheduled = false;
+  readonly #afterPause: PauseWindow;
+  /** The proposals that have stayed queued for `holdMs` after a pause. */
+  readonly #released = new WeakSet<Proposal>();
+  #isHolding = false;
 
   constructor(parts: ProposerParts, options: ProposerOptions) {
     this.#parts = parts;
     this.#entryBytesMax = options.entryBytesMax;
+    this.#afterPause = new PauseWindow(parts.clock, options.tickMs ?? Number.POSITIVE_INFINITY);
     this.pending = new PendingRequests(options);
   }
 
@@ -160,6 +170,12 @@ export class Proposer {
     this.#parts.replicatedLog.withNextBatch(() => this.#flush());
   }
 
+  /** Retries the queued proposals. Call it every `tickMs`. */
+  tick(): void {
+    this.#afterPause.tick();
+    this.schedule();
+  }
+
   /** Fails timed-out requests with the error from `errorOf`, and returns their count. */
   expire(errorOf: (request: TimedOutRequest) => Error): number {
     let queued: Set<bigint> | undefined;
@@ -190,9 +206,10 @@ export class Proposer {
     if (this.#queue.length === 0 || leader.id === 0n || commitScheduler.overloaded) return;
 
     const queue = this.#queue;
-    const isLate = clock.nowMs() - this.#queuedSinceMs > promptMs;
-    // Clear the queue first: the callback of a failed proposal may propose again synchronously.
-    this.#replaceQueue([]);
+    const isAfterPause = this.#afterPause.isOpen();
+    const isLate = isAfterPause || clock.nowMs() - this.#queuedSinceMs > promptMs;
+    // Replace the queue first: the callback of a failed proposal may propose again synchronously.
+    this.#replaceQueue(isAfterPause ? this.#hold(queue) : []);
     const wanted = queue.filter((proposal) => this.#isWanted(proposal, isLate));
 
     for (let from = 0; from < wanted.length; ) {
@@ -204,6 +221,23 @@ export class Proposer {
       if (result !== "accepted") return this.#replaceQueue(wanted.slice(from).concat(this.#queue));
       from = to;
     }
+  }
+
+  /** Removes and returns the proposals from the first that is not released yet, and releases them after `holdMs`. */
+  #hold(queue: Proposal[]): Proposal[] {
+    const first = queue.findIndex((proposal) => !this.#released.has(proposal));
+    if (first < 0) return [];
+
+    if (!this.#isHolding) {
+      const held = queue.slice(first);
+      this.#isHolding = true;
+      this.#parts.clock.setTimer(holdMs, () => {
+        this.#isHolding = false;
+        for (const proposal of held) this.#released.add(proposal);
+        this.schedule();
+      });
+    }
+    return queue.splice(first);
   }
 
   #submissionOf(batch: readonly Proposal[]): Submission {
@@ -219,7 +253,7 @@ export class Proposer {
    * their first copy may still commit.
    */
   #takeForResend(batch: readonly Proposal[]): Uint8Array[] {
-    const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.() !== false);
+    const awaited = batch.filter(({ id, isAwaited }) => this.pending.has(id) && isAwaited?.(true) !== false);
     this.#parts.repeats.inc(awaited.length);
     return awaited.map(dataOf);
   }
@@ -250,7 +284,7 @@ export class Proposer {
       return false;
     }
 
-    if (isLate && isAwaited?.() === false) {
+    if (isAwaited?.(isLate) === false) {
       this.#fail(id, "canceled");
       return false;
     }

@@ -73,7 +73,7 @@ export class RequestPath {
     const repeats = counters.proposalsRepeated;
     this.proposer = new Proposer(
       { clock, replicatedLog, lifetime, leader, commitScheduler, services, responseTimes, repeats },
-      { ...limits, entryBytesMax: options.maxRequestBytes },
+      { ...limits, entryBytesMax: options.maxRequestBytes, tickMs: options.heartbeatMs },
     );
     this.reads = new ReadRounds({ clock, replicatedLog, lifetime, counters, nonce: local.session }, limits);
 
