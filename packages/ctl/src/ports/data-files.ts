@@ -66,6 +66,11 @@ export interface Exported {
 /** Reads database files, and creates and maintains data directories. */
 export interface DataFiles {
   /**
+   * Runs a command that may write to these data and WAL directories, a witness folder or an archive. If it runs as root, its new
+   * files get the owner of their folder. Rejects beforehand if a directory has a symbolic link that root must not follow.
+   */
+  guardingOwners?(directories: readonly string[], command: () => Promise<void>): Promise<void>;
+  /**
    * Ends the quarantine of a data directory. Returns the cause of the quarantine, and a description of the data that exists only
    * in this directory.
    */

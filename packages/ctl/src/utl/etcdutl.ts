@@ -25,6 +25,7 @@ import {
   snapshotCommand,
 } from "./utl-commands.ts";
 import { UtlSession } from "./utl-session.ts";
+import { withOwnerGuard } from "./with-owner-guard.ts";
 
 const rootCommand: Command<UtlSession> = {
   use: "etcdutl",
@@ -79,7 +80,7 @@ export function runEtcdutl(
   { archives, provisioning }: { readonly archives: Archives; readonly provisioning: Provisioning },
 ): Promise<number> {
   const program: Program<UtlSession> = {
-    root: rootCommand,
+    root: withOwnerGuard(rootCommand),
     output: shell,
     contextOf: (invocation) => new UtlSession(invocation, { shell, files, archives, provisioning, program }),
   };

@@ -38,6 +38,7 @@ export { NodeDisk } from "./os/node-disk.ts";
 export { openProcessMemory } from "./os/node-memory.ts";
 export { NodeRandom } from "./os/node-random.ts";
 export { openSha256 } from "./os/node-sha256.ts";
+export { guardingOwners } from "./os/owner-guard.ts";
 export { parseYaml } from "./os/parse-yaml.ts";
 export { rewriteBoltFile } from "./os/rewrite-bolt-file.ts";
 export { notifyServiceManager, type ServiceState } from "./os/service-manager.ts";

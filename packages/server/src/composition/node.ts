@@ -3,6 +3,7 @@
  * logger, monitoring, signal handling and discovery that a proxy shares with the server.
  */
 export {
+  guardingOwners,
   handleDaemonSignals,
   NodeClock,
   notifyServiceManager,

@@ -10,6 +10,7 @@ import {
   cancelDirectoryRecovery,
   defragmentDirectory,
   exportDirectory,
+  guardingOwners,
   rebuildDirectory,
   recoverDirectory,
   rejoinDirectory,
@@ -24,6 +25,8 @@ const descriptors = new WeakMap<DataFile, number>();
 
 /** Implements `DataFiles` on the local file system. */
 export const nodeDataFiles: DataFiles = {
+  guardingOwners,
+
   async open(path) {
     const handle = await open(path, "r");
     if ((await handle.stat()).isDirectory()) {

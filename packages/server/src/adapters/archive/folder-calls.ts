@@ -5,9 +5,10 @@
  * files. These two functions must therefore refer to nothing but their parameters and globals.
  */
 import type * as NodeFs from "node:fs";
+import type { OwnerCalls } from "../os/owner-calls.ts";
 
 /** File system calls whose arguments and results can be sent between processes. They reject with the `code` of Node's error. */
-export interface FolderCalls {
+export interface FolderCalls extends OwnerCalls {
   stat(path: string): Promise<Pick<NodeFs.Stats, "size" | "dev" | "mtimeMs">>;
   /** Returns the names of a folder's entries. The names of subfolders end in `/`. */
   list(path: string): Promise<string[]>;
@@ -16,8 +17,6 @@ export interface FolderCalls {
   writeFile(path: string, file: { bytes: Uint8Array; mode: number }): Promise<void>;
   /** Creates a folder with the permissions `fileMode`, plus an execute bit for each read bit. The parent must exist. */
   makeFolder(path: string, fileMode: number): Promise<void>;
-  /** Gives `path` the owner of `folder`, unless that is root or the file system refuses. */
-  copyOwner(folder: string, path: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   rename(from: string, to: string): Promise<void>;
   unlink(path: string): Promise<void>;
@@ -41,11 +40,12 @@ export interface FolderResponse {
 }
 
 /** Returns an implementation of `FolderCalls` that runs in the current process. */
-export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls {
+export function createFolderCalls({ promises: fs }: typeof NodeFs, ownerCalls: OwnerCalls): FolderCalls {
   const ownerOnly = 0o600;
   const setgidBit = 0o2000;
 
   return {
+    ...ownerCalls,
     readFile: fs.readFile,
     rename: fs.rename,
     unlink: fs.unlink,
@@ -71,11 +71,6 @@ export function createFolderCalls({ promises: fs }: typeof NodeFs): FolderCalls 
       await fs.mkdir(path, { mode });
       // Preserve an inherited setgid bit, which passes the parent's group on to new files.
       if (fileMode !== ownerOnly) await fs.chmod(path, mode | ((await fs.stat(path)).mode & setgidBit));
-    },
-
-    async copyOwner(folder, path) {
-      const { uid, gid } = await fs.stat(folder);
-      if (uid !== 0) await fs.lchown(path, uid, gid).catch(() => {});
     },
 
     async syncFolder(path) {

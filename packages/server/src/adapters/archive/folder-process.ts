@@ -4,6 +4,7 @@
  * threads on exit. In the child the call can be abandoned, and a child with many abandoned calls is killed.
  */
 import type { ChildProcess } from "node:child_process";
+import { createOwnerCalls } from "../os/owner-calls.ts";
 import { createFolderCalls, type FolderRequest, type FolderResponse, serveFolderCalls } from "./folder-calls.ts";
 
 const threadCount = 32;
@@ -61,7 +62,8 @@ export class FolderProcess {
 
   async #start(): Promise<boolean> {
     const { spawn } = await import("node:child_process");
-    const calls = `(${createFolderCalls.toString()})(require("node:fs"))`;
+    const ownerCalls = `(${createOwnerCalls.toString()})(require("node:fs"))`;
+    const calls = `(${createFolderCalls.toString()})(require("node:fs"), ${ownerCalls})`;
     const program = `(${serveFolderCalls.toString()})(require("node:fs"), ${calls})`;
     const child = spawn(process.execPath, ["--max-semi-space-size=1", "-e", program], {
       cwd: "/",

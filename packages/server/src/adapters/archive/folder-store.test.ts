@@ -1,9 +1,22 @@
 import assert from "node:assert/strict";
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  existsSync,
+  lchownSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { type FolderLocation, parseArchiveUrl } from "../../features/backup/archive/index.ts";
+import { guardingOwners } from "../os/owner-guard.ts";
 import { FolderStore } from "./folder-store.ts";
 
 for (const [query, modes] of [
@@ -38,6 +51,22 @@ test("a heartbeat that root writes belongs to the owner of its timeline's folder
 
   const owners = ["old/heartbeats", heartbeat, "old/data"].map((path) => statSync(join(root, path)).uid);
   assert.deepEqual(owners, [server, server, writer]);
+});
+
+test("a tool that runs as root deletes nothing through a link that the archive's user has placed", async (t) => {
+  const outside = mkdtempSync(join(tmpdir(), "etcd-folder-"));
+  t.after(() => rmSync(outside, { recursive: true, force: true }));
+  const isRoot = statSync(outside).uid === 0;
+  const root = join(outside, "archive");
+  mkdirSync(root);
+  writeFileSync(join(outside, "file"), "");
+  symlinkSync(outside, join(root, "segments"));
+  if (isRoot) lchownSync(join(root, "segments"), 65_534, -1);
+
+  const store = new FolderStore(parseArchiveUrl(`file://${root}`) as FolderLocation);
+  await guardingOwners([], () => store.delete("segments/file")).catch(() => {});
+
+  assert.equal(existsSync(join(outside, "file")), isRoot);
 });
 
 test("after pinFolder(), deleting the last object keeps the folder, and put() fails instead of recreating a pinned folder that is gone", async (t) => {

@@ -148,7 +148,7 @@ export class FolderStore implements ObjectStore {
    */
   async #keepOwner(path: string): Promise<void> {
     const folder = dirname(path);
-    if (process.geteuid?.() === 0 && folder.startsWith(`${this.#root}/`)) await this.#files.copyOwner(folder, path);
+    if (process.geteuid?.() === 0 && folder.startsWith(`${this.#root}/`)) await this.#files.inheritOwner(path);
   }
 
   /** Removes a folder that holds nothing but abandoned temporary files, and returns whether it did. */

@@ -16,6 +16,7 @@ import {
 import { freeBytesAt } from "./free-space.ts";
 import { nodeDiskError } from "./node-disk-error.ts";
 import { NodeDiskFile } from "./node-disk-file.ts";
+import { noteCreated } from "./owner-guard.ts";
 
 const fileMode = 0o600;
 const directoryMode = 0o700;
@@ -90,6 +91,7 @@ export class NodeDisk implements Disk {
 
   async open(path: string, mode: OpenMode): Promise<DiskFile> {
     const handle = await attempt("open", path, () => fs.open(path, openFlags[mode], fileMode));
+    if (mode === "create") await noteCreated(path);
     return new NodeDiskFile(handle, { path, syncs: this.#syncs });
   }
 }
@@ -117,6 +119,7 @@ async function makeDirectories(path: string): Promise<void> {
   if (parent !== path) await makeDirectories(parent);
   try {
     await fs.mkdir(path, { mode: directoryMode });
+    await noteCreated(path);
   } catch (error) {
     // The directory may have been created concurrently.
     if (!(await isDirectory(path))) throw error;

@@ -1,10 +1,11 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { witnessStoreContract } from "../../ports/index.ts";
+import { guardingOwners } from "../os/owner-guard.ts";
 import { openWitnessStore } from "./open-witness-store.ts";
 
 const first = { expected: undefined, bytes: Uint8Array.of(1) };
@@ -94,4 +95,19 @@ test("a process that cannot spawn a child process reads the witness folder direc
   const root = scratch(t);
   await (await open(root)).swap("a", first);
   assert.equal(readInProcess(root, `process.execPath = "${root}/missing";`), "1\n");
+});
+
+test("what a tool that runs as root writes belongs to the owner of the witness folder", async (t) => {
+  const root = scratch(t);
+  const owner = statSync(root).uid || 65_534;
+  chownSync(root, owner, -1);
+  const store = await open(root);
+
+  await guardingOwners([], async () => {
+    await store.swap("a/b", first);
+    await store.swap("a/b", { expected: (await store.read("a/b"))?.version, bytes: Uint8Array.of(2) });
+  });
+
+  const owners = readdirSync(root, { recursive: true }).map((name) => statSync(`${root}/${name}`).uid);
+  assert.deepEqual(owners, [owner, owner, owner, owner]);
 });
