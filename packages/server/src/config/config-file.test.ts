@@ -207,3 +207,31 @@ test("a nested section in place of a setting's value is refused, with the settin
   assert.ok(!parsed.ok);
   assert.match(parsed.error, /^invalid value \{\} for discovery-config.client.secure.cert/);
 });
+
+test("a merge key shares settings between sections, also from a key that only holds the anchor", () => {
+  const tls = "{cert-file: a.crt, key-file: a.key, trusted-ca-file: ca.crt}";
+  const written = `client-transport-security: ${tls}\npeer-transport-security: ${tls.replace("ca.crt", "peer.crt")}`;
+  const peer = "peer-transport-security:\n  <<: *tls\n  trusted-ca-file: peer.crt";
+
+  for (const client of [
+    `client-transport-security: &tls ${tls}`,
+    `x-tls: &tls ${tls}\nclient-transport-security: *tls`,
+  ]) {
+    assert.deepEqual(accepted(`${client}\n${peer}`).config, accepted(written).config);
+  }
+});
+
+test("brackets and quotes may continue without indentation, and a comment may follow them without a space", () => {
+  const spellings = [
+    ["a: [\nx,\n\n# note\ny\n]\nb: 1", { a: ["x", "y"], b: "1" }],
+    ["a: [\r\n  x,\r\n  y,\r\n]\r\nb: 1", { a: ["x", "y"], b: "1" }],
+    ["s:\n  a: [x,\ny]\n  b: 1", { s: { a: ["x", "y"], b: "1" } }],
+    ["a: {\nx: [\n1]\n}", { a: { x: ["1"] } }],
+    ["a:\n- x\n- y", { a: ["x", "y"] }],
+    ["a: \"x,\ny\"\nb: 'x,\ny'", { a: "x, y", b: "x, y" }],
+    ['a: "x"# note', { a: "x" }],
+  ] as const;
+  for (const [text, expected] of spellings) assert.deepEqual(parseYaml(text), expected, text);
+
+  for (const text of ["a: [x\nb: 1", 'a: "x\nb: 1', 'a: "x\nb: "y"']) assert.throws(() => parseYaml(text), /line \d/);
+});
