@@ -198,6 +198,7 @@ export function statusView(list: readonly OfEndpoint<StatusResponse>[]): View {
     fields: (style) =>
       list.map(({ endpoint, response }) => {
         const { downgradeInfo } = response;
+        // RaftTerm is among the header's fields.
         const fields = {
           Version: goQuote(response.version),
           StorageVersion: goQuote(response.storageVersion),
@@ -207,7 +208,6 @@ export function statusView(list: readonly OfEndpoint<StatusResponse>[]): View {
           Leader: response.leader,
           IsLearner: response.isLearner,
           RaftIndex: response.raftIndex,
-          RaftTerm: response.raftTerm,
           RaftAppliedIndex: response.raftAppliedIndex,
           Errors: `[${response.errors.join(" ")}]`,
           Endpoint: goQuote(endpoint),

@@ -121,7 +121,7 @@ export class V2Session {
       this.#setting("endpoints", "ENDPOINTS") ||
       this.#setting("endpoint", "ENDPOINT") ||
       this.#setting("peers", "PEERS");
-    const list = (given || "http://127.0.0.1:2379,http://127.0.0.1:4001").split(",");
+    const list = (given || "http://127.0.0.1:2379,http://127.0.0.1:4001").split(",").filter((item) => item !== "");
     return list.map((endpoint) => (endpoint.includes("://") ? endpoint : `http://${endpoint}`));
   }
 

@@ -37,7 +37,9 @@ export async function clusterOf(flags: FlagValues, shell: Shell, prompting: Prom
   const domain = flags.text("discovery-srv");
   const takesInsecure = flags.isOn("insecure-discovery");
   const isOverridden = flags.isSet("override-endpoints");
-  let endpoints = flags.list(isOverridden ? "override-endpoints" : "endpoints").map((endpoint) => endpoint.trim());
+  // Scripts that join endpoints leave a comma at the end, so skip empty items.
+  const listed = flags.list(isOverridden ? "override-endpoints" : "endpoints");
+  let endpoints = listed.map((endpoint) => endpoint.trim()).filter((endpoint) => endpoint !== "");
   if (domain !== "" && !isOverridden) {
     const found = await shell.discover(domain, flags.text("discovery-srv-name")).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);
