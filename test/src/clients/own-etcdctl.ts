@@ -36,12 +36,14 @@ const masks: readonly (readonly [RegExp, string])[] = [
   // Help lines of the commands that only our etcdctl has.
   [/^ {2}(diff|export|history|import|ls|replica|rollback|top) .*\n/gm, ""],
   // Help lines of the `get` flags that only our etcdctl has. They widen the flag column, so the next mask collapses its padding.
-  [/^ {6}--(backup-key-file|decode|format|from|show-secrets|timeline) .*\n/gm, ""],
+  [/^ {6}--(backup-key-file|decode|format|from|nested|show-secrets|timeline|yaml) .*\n/gm, ""],
   [/^( +(?:-\w, )?--[\w-]+(?: \w+)?) {2,}/gm, "$1  "],
   [/^.*shadowed by corresponding.*\n/gm, ""],
   [/127\.0\.0\.1:\d+/g, "<endpoint>"],
   [/\b[\d.]+(?:[\u00b5mn]?s)\b(?! \(default)/g, "<time>"],
   [/"(raftIndex|raftAppliedIndex|dbSize|dbSizeInUse|hash|raft_term|raftTerm|ttl)":\d+/g, '"$1":<n>'],
+  // Go's `endpoint status -w fields` prints the term a second time.
+  [/(?<="RaftIndex" : \d+\n)"RaftTerm" : \d+\n/g, ""],
   [/"(RaftTerm|RaftIndex|RaftAppliedIndex|DBSize|DBSizeInUse|Hash|TTL)" : \d+/g, '"$1" : <n>'],
   [/remaining\(\d+s\)|remaining\(<time>\)/g, "remaining(<n>)"],
   [/^\{"level".*\n/gm, ""],

@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, test } from "node:test";
+import { runInProcess } from "@etcd-ts/ctl/testing";
 import { bin } from "../harness/index.ts";
 import { freshDirectory } from "../process/index.ts";
 import { type DataServer, startDataServer } from "./data-server.ts";
@@ -57,6 +58,28 @@ describe("mistakes with data commands", () => {
 
     assert.match(await etcd.ctl(`export typo/ -o ${path} --allow-empty`), /^Exported 0 keys/);
     assert.match(await etcd.ctl(`export typo/ -o ${path}`), /^Exported 0 keys/);
+  });
+
+  test("--prune with a source that has no keys deletes nothing without --allow-empty", async () => {
+    const dumps = ["[]", "{}", await etcd.ctl("get typo/ --prefix -w json"), await etcd.ctl("export p/")];
+    await etcd.ctl("put p/a 1");
+
+    for (const dump of dumps) {
+      const { code, stderr } = await etcd.run("import - --prune --prefix p/", dump);
+      assert.deepEqual([code, /add --allow-empty/.test(stderr)], [1, true], stderr);
+    }
+    assert.match((await etcd.run("import @1 --prune --prefix= --all")).stderr, /add --allow-empty/);
+    assert.match(await etcd.ctl("import - --prune --prefix p/ --allow-empty", "[]"), /1 deleted/);
+  });
+
+  test("--endpoints may have empty items, and endpoint status prints each field once", async () => {
+    const args = [`--endpoints=,${etcd.endpoint},`, "endpoint", "status", "-w", "fields", "--command-timeout=60s"];
+    const { code, stdout } = await runInProcess({ args });
+    const names: string[] =
+      Buffer.from(stdout)
+        .toString()
+        .match(/^"\w+"/gm) ?? [];
+    assert.deepEqual([code, names.includes('"RaftTerm"'), names], [0, true, [...new Set(names)]]);
   });
 
   test("diff and get --decode warn if a mistyped key finds nothing", async () => {

@@ -84,4 +84,7 @@ test("--from reads a backup archive at its newest point, at a revision or at a t
   } finally {
     await etcd.stop();
   }
+
+  const { stderr } = await etcd.run(`get a --from ${url}@999999`);
+  assert.match(stderr, /pass @\d+ after the URL/);
 });

@@ -158,8 +158,12 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal((await etcd.client.call(services.Lease.LeaseTimeToLive, { id })).grantedTtl, 600);
       assert.match(await etcd.ctl("import - --leased ttl", exported), /^Nothing to import/);
 
-      await etcd.ctl("import - --leased permanent", exported);
-      assert.deepEqual(await leases(), [0n, 0n]);
+      // Only a key that differs loses its lease.
+      for (const same of [exported, "t/a: 1"]) {
+        assert.match(await etcd.ctl("import - --leased permanent", same), /^Nothing to import/);
+      }
+      await etcd.ctl("import - --leased permanent", "t/a: 3\nt/b: 1");
+      assert.deepEqual(await leases(), [0n, id]);
     });
   });
 
@@ -173,6 +177,7 @@ for (const [server, binary] of Object.entries({ "this server": bin("etcd"), "Go'
       assert.equal(await etcd.ctl("ls l/"), expected);
       assert.equal(await etcd.ctl("ls l"), expected);
       assert.equal(await etcd.ctl("ls l/ --from -", await etcd.ctl("export")), expected);
+      assert.equal(await etcd.ctl("ls -r l/s"), "l/small/a/b\n");
       assert.equal(await etcd.ctl("ls l/small/ -w json"), '{"prefix":"l/small/a/","keys":1}\n');
     });
 

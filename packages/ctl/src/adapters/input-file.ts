@@ -1,18 +1,19 @@
 /** Opens a file or a pipe so that it can be read several times, with the same content each time. */
-import { createHash, randomUUID } from "node:crypto";
+import { createHash } from "node:crypto";
 import { existsSync, fstatSync, readSync } from "node:fs";
-import { type FileHandle, open, rm, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { type FileHandle, open } from "node:fs/promises";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { InputFile } from "../ports/index.ts";
+import { spool, unzipped } from "./unpack/index.ts";
 
 /** The minimum size of an asynchronous read. Shorter reads are synchronous, which is faster than passing them to the thread pool. */
 const asyncReadBytesMin = 16 * 1024;
 
-/** Opens a path, or `stdin` for `-`. A read rejects if the file has been modified since it was opened. */
+/** Opens a path, or `stdin` for `-`. A zip archive is unpacked. A read rejects if the file has been modified since it was opened. */
 export async function openInputFile(path: string, stdin: AsyncIterable<Uint8Array>): Promise<InputFile> {
-  const handle = path === "-" ? await spool(stdin) : await openSeekable(path);
+  const opened = path === "-" ? await spool(stdin) : await openSeekable(path);
+  const handle = await unzipped(opened, path === "-" ? "standard input" : path);
   const { size, mtimeMs } = await handle.stat();
 
   return {
@@ -58,19 +59,4 @@ function folderMessage(path: string): string {
     return `${path} is a data directory; pass a snapshot from "etcdctl snapshot save" or, if the member is stopped, "etcdutl export --snapshot"`;
   }
   return `${path} is a folder; for a backup, pass ${pathToFileURL(path).href}`;
-}
-
-/** Copies a stream to a private temporary file. The file is unlinked before it is written, so that even a crash leaves no data behind. */
-async function spool(chunks: AsyncIterable<Uint8Array>): Promise<FileHandle> {
-  const path = join(tmpdir(), `etcdctl-${randomUUID()}`);
-  const handle = await open(path, "wx+", 0o600);
-
-  try {
-    await rm(path);
-    await writeFile(handle, chunks);
-    return handle;
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
 }

@@ -4,17 +4,25 @@
  */
 import { open, rm, stat } from "node:fs/promises";
 import type { FileWriter } from "../ports/index.ts";
+import { fileErrorText } from "../text/index.ts";
+import { removeOnExit } from "./remove-on-exit.ts";
 
 const ownerOnly = 0o600;
 const pieceBytes = 1024 * 1024;
 const syncBytes = 16 * 1024 * 1024;
 
-/** Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`. */
+/**
+ * Creates or replaces a file that only its owner can read. A failed write or sync rejects a later `write`, or `finish`. If the
+ * process is interrupted before `finish` or `close`, the file is removed, because it may hold secrets.
+ */
 export async function createFileWriter(path: string): Promise<FileWriter> {
   // Remove and recreate the file instead of truncating it, because another process may still be writing to the same path.
   await rm(path, { force: true });
   const file = await open(path, "wx", ownerOnly);
+  const keep = removeOnExit(path);
   const piece = new Uint8Array(pieceBytes);
+
+  const fail = (error: Error) => Promise.reject(new Error(fileErrorText(Object.assign(error, { path }))));
 
   let used = 0;
   let unsyncedBytes = 0;
@@ -37,17 +45,17 @@ export async function createFileWriter(path: string): Promise<FileWriter> {
         piece.set(part, used);
         used += part.length;
         at += part.length;
-        if (used === pieceBytes) await flush();
+        if (used === pieceBytes) await flush().catch(fail);
       }
     },
     async finish() {
-      await flush();
-      await syncing;
-      await file.sync();
+      await flush().catch(fail);
+      await syncing.catch(fail);
+      await file.sync().catch(fail);
       const [written, named] = await Promise.all([file.stat(), stat(path).catch(() => undefined)]);
       if (written.ino !== named?.ino) throw new Error(`${path} was replaced by another process`);
-      await file.close();
+      await file.close().finally(keep);
     },
-    close: () => file.close(),
+    close: () => file.close().finally(keep),
   };
 }

@@ -6,10 +6,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { open, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Transport } from "@etcd-ts/client";
+import type { Inflate } from "@etcd-ts/data";
 import { SocketTransport } from "@etcd-ts/wire/node";
 import type {
   ArchiveReading,
   Ending,
+  ExitError,
   FileWriter,
   InputFile,
   Line,
@@ -31,7 +33,8 @@ import { Output } from "./output.ts";
 export class NodeShell implements Shell {
   readonly words: readonly string[] = wordsOfProcess();
   readonly env: Shell["env"] = environmentOfProcess();
-  readonly #output = new Output();
+  readonly #output = new Output((error) => this.#outputFailed(error));
+  readonly #outputListeners = new Set<(error: ExitError) => void>();
   readonly #input = new Input();
 
   get isTerminal(): boolean {
@@ -59,6 +62,33 @@ export class NodeShell implements Shell {
   exit(code: number): never {
     this.#output.flush();
     process.exit(code);
+  }
+
+  onOutputError(listener: (error: ExitError) => void): () => void {
+    this.#outputListeners.add(listener);
+    return () => this.#outputListeners.delete(listener);
+  }
+
+  #outputFailed(error: ExitError): void {
+    const listener = [...this.#outputListeners].at(-1);
+    if (listener !== undefined) {
+      listener(error);
+      return;
+    }
+
+    if (error.message !== "") this.err(`Error: ${error.message}\n`);
+    this.exit(error.exitCode);
+  }
+
+  async loadInflate(): Promise<Inflate> {
+    const { inflateRawSync } = await import("node:zlib");
+    return (data, bytesMax) => {
+      try {
+        return inflateRawSync(data, { maxOutputLength: bytesMax });
+      } catch {
+        return undefined;
+      }
+    };
   }
 
   async readArchive<Result>(reading: ArchiveReading, use: UseArchive<Result>): Promise<Result> {

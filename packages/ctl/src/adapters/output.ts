@@ -1,14 +1,13 @@
 /**
  * Buffers stdout and stderr until the end of the event loop iteration, so that printing a hundred thousand keys takes few
- * writes, and the order between the two streams is kept. A closed pipe ends the process, as with other Unix tools.
+ * writes, and the order between the two streams is kept. A stream that fails, because its pipe is closed or its disk is full,
+ * discards all later output.
  */
 import { writeSync } from "node:fs";
-import type { Piece } from "../ports/index.ts";
-import { bytesOf } from "../text/index.ts";
+import { ExitError, exitCodes, type Piece } from "../ports/index.ts";
+import { bytesOf, fileErrorText } from "../text/index.ts";
 
 const waitingBytesMax = 65_536;
-/** The exit code after a broken pipe: 128 plus the number of SIGPIPE. */
-const brokenPipeCode = 141;
 const retryMs = 5;
 
 /** Buffers standard output and standard error. */
@@ -17,6 +16,13 @@ export class Output {
   #waitingBytes = 0;
   #stream: 1 | 2 = 1;
   #isScheduled = false;
+  readonly #failedStreams = new Set<1 | 2>();
+  readonly #onError: (error: ExitError) => void;
+
+  /** `onError` is called when standard output fails, or when the pipe of either stream is closed. */
+  constructor(onError: (error: ExitError) => void) {
+    this.#onError = onError;
+  }
 
   /** Writes to standard output (1) or error (2). */
   write(stream: 1 | 2, piece: Piece): void {
@@ -39,7 +45,17 @@ export class Output {
     const bytes = this.#waiting.length === 1 ? this.#waiting[0]! : Buffer.concat(this.#waiting);
     this.#waiting = [];
     this.#waitingBytes = 0;
-    for (let at = 0; at < bytes.length; ) at += writeSome(this.#stream, bytes.subarray(at));
+    const stream = this.#stream;
+    if (this.#failedStreams.has(stream)) return;
+
+    try {
+      for (let at = 0; at < bytes.length; ) at += writeSome(stream, bytes.subarray(at));
+    } catch (error) {
+      this.#failedStreams.add(stream);
+      const failure = Object.assign(error as Error & { code?: string }, { path: "/dev/stdout" });
+      if (failure.code === "EPIPE") this.#onError(new ExitError(exitCodes.brokenPipe));
+      else if (stream === 1) this.#onError(new ExitError(exitCodes.error, fileErrorText(failure)));
+    }
   }
 }
 
@@ -47,9 +63,7 @@ function writeSome(stream: number, bytes: Uint8Array): number {
   try {
     return writeSync(stream, bytes);
   } catch (error) {
-    const code = (error as NodeJS.ErrnoException).code;
-    if (code === "EPIPE") process.exit(brokenPipeCode);
-    if (code !== "EAGAIN") throw error;
+    if ((error as NodeJS.ErrnoException).code !== "EAGAIN") throw error;
     // The pipe is full, and another process has made it non-blocking. Sleep briefly before the caller retries the write.
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, retryMs);
     return 0;

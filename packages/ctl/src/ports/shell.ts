@@ -3,6 +3,7 @@
  * this folder's interfaces, so tests can run them in memory.
  */
 import type { ClientPorts, Transport } from "@etcd-ts/client";
+import type { Inflate } from "@etcd-ts/data";
 import type { ArchiveReading, UseArchive } from "./archive-reading.ts";
 import type { InputFile } from "./data-files.ts";
 
@@ -58,6 +59,11 @@ export interface Shell {
   /** Calls `listener` instead of exiting when the program is interrupted or terminated. Returns a function that removes it. */
   onInterrupt(listener: () => void): () => void;
   /**
+   * Calls `listener` instead of exiting when standard output fails. The error has no message if the pipe was closed. Only the latest
+   * listener is called. Returns a function that removes it.
+   */
+  onOutputError?(listener: (error: ExitError) => void): () => void;
+  /**
    * Runs a program that inherits stdout and stderr, with `env` added to its environment. When `stop` aborts, it and its descendants
    * get SIGTERM and then SIGKILL, and the promise resolves once they are gone.
    */
@@ -76,6 +82,8 @@ export interface Shell {
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
   random(): number;
   readFile(path: string): Promise<Uint8Array>;
+  /** Loads a function that decompresses raw DEFLATE data. */
+  loadInflate?(): Promise<Inflate>;
   /** Opens a file, a pipe or, for `-`, standard input, so that it can be read several times. */
   openInput?(path: string): Promise<InputFile>;
   /** Returns whether a path leads to something other than a regular file, such as a folder, a pipe or a device. */
@@ -149,4 +157,7 @@ export const exitCodes = {
   interrupted: 5,
   io: 6,
   badArgs: 128,
+  /** The codes that a shell reports for a process that SIGINT or SIGPIPE has ended. */
+  signaled: 130,
+  brokenPipe: 141,
 } as const;

@@ -1,5 +1,11 @@
-/** `--decode`: prints Kubernetes objects as JSON, and other keys and values in a form that is safe for a terminal. */
-import { isSecretKey, loadKubernetesDecoder } from "@etcd-ts/data";
+/** `--decode`: prints Kubernetes objects as JSON or YAML, and other keys and values in a form that is safe for a terminal. */
+import {
+  type DecodedValue,
+  isSecretKey,
+  loadKubernetesDecoder,
+  loadYamlWriter,
+  withoutManagedFields,
+} from "@etcd-ts/data";
 import type { Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { ValueDecoder } from "../print/index.ts";
@@ -11,33 +17,59 @@ import type { Session } from "./session.ts";
 export const decodeFlags: readonly Flag[] = [
   switchFlag("decode", "Print Kubernetes objects as JSON, and escape control characters in other values"),
   switchFlag("show-secrets", "With --decode, print the data of Secrets instead of masking it"),
+  switchFlag("yaml", "With --decode, print YAML instead of JSON"),
 ];
 
+/** The flag of a command that compares decoded objects. */
+export const managedFieldsFlag: Flag = switchFlag(
+  "show-managed-fields",
+  "With --decode, show changes of metadata.managedFields too",
+);
+
 /** Returns the decoder that the flags ask for, and makes `session.show` use it. Returns undefined without `--decode`. */
-export async function decoderOf(session: Session): Promise<ValueDecoder | undefined> {
+export async function decoderOf(session: Session, { isForDiff = false } = {}): Promise<ValueDecoder | undefined> {
   const { flags, shell } = session;
   const showSecrets = flags.isOn("show-secrets");
   if (!flags.isOn("decode")) {
-    if (showSecrets) throw new ExitError(exitCodes.badArgs, "--show-secrets needs --decode");
+    const stray = [...decodeFlags, ...(isForDiff ? [managedFieldsFlag] : [])].find(({ name }) => flags.isOn(name));
+    if (stray !== undefined) throw new ExitError(exitCodes.badArgs, `--${stray.name} needs --decode`);
     return undefined;
   }
 
   if (session.format !== "simple" || flags.isOn("hex")) {
-    const remedy = "for JSON, use `get --decode --print-value-only`";
+    const remedy = "for JSON, use `get --decode --print-value-only`, and for YAML add --yaml";
     throw new ExitError(exitCodes.badArgs, `--decode needs --write-out=simple and no --hex; ${remedy}`);
   }
 
-  const decode = await loadKubernetesDecoder();
+  const decode = await loadKubernetesDecoder(await shell.loadInflate?.());
+  const format = await formatterOf(session, isForDiff);
   let hasMasked = false;
   session.decoder = ({ key, value }) => {
     const decoded = decode(value, { showSecrets });
-    const isUnreadableSecret = decoded === undefined && value.length > 0 && !showSecrets && isSecretKey(textOf(key));
+    // An object of another kind at the key of a Secret is probably a damaged Secret.
+    const isUnmasked = decoded === undefined || decoded.form === "object";
+    const isUnreadableSecret = isUnmasked && value.length > 0 && !showSecrets && isSecretKey(textOf(key));
 
     if (!hasMasked && (isUnreadableSecret || decoded?.form === "masked")) {
       shell.err("Warning: the data of Secrets is masked; add --show-secrets to print it\n");
       hasMasked = true;
     }
-    return isUnreadableSecret ? "<masked>" : (decoded?.text ?? terminalText(value, { isMultiline: true }));
+    if (isUnreadableSecret) return "<masked>";
+    return decoded === undefined ? terminalText(value, { isMultiline: true }) : format(decoded);
   };
   return session.decoder;
+}
+
+async function formatterOf({ flags }: Session, isForDiff: boolean): Promise<(decoded: DecodedValue) => string> {
+  const toYaml = flags.isOn("yaml") ? await loadYamlWriter() : undefined;
+  const hidesManagedFields = isForDiff && !flags.isOn(managedFieldsFlag.name);
+
+  return ({ form, text }) => {
+    if (form !== "object" && form !== "masked") return text;
+
+    const json = hidesManagedFields ? withoutManagedFields(text) : text;
+    if (toYaml === undefined) return json;
+    // The marker keeps consecutive objects apart for `kubectl apply`.
+    return isForDiff ? toYaml(json) : `---\n${toYaml(json)}`;
+  };
 }

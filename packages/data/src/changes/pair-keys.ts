@@ -30,10 +30,18 @@ export async function* pairKeys(currentSide: SortedRecords, targetSide: SortedRe
   }
 }
 
-/** Returns whether a key differs in its existence, its value or in having a lease. Lease IDs and revisions do not count. */
+/**
+ * Returns whether a key differs in its existence, its value or in having a lease. Lease IDs and revisions do not count. Neither
+ * does the lease if one side, such as a YAML map, has only keys and values.
+ */
 export function differs({ current, target }: KeyChange): boolean {
   if (current === undefined || target === undefined) return current !== target;
-  return (current.lease === 0n) !== (target.lease === 0n) || compareBytes(current.value, target.value) !== 0;
+  if (compareBytes(current.value, target.value) !== 0) return true;
+  return statesLease(current) && statesLease(target) && (current.lease === 0n) !== (target.lease === 0n);
+}
+
+function statesLease({ lease, modRevision }: KeyRecord): boolean {
+  return lease !== 0n || modRevision > 0;
 }
 
 /** Returns the kind of write that turns `current` into `target`. */

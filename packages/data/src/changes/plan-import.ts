@@ -1,4 +1,4 @@
-/** Decides what an import does with each key. No key loses its lease unless the policy is `permanent`. */
+/** Decides what an import does with each key. A key that does not differ is never written, whatever the policy. */
 import type { KeyFile } from "../formats/index.ts";
 import { hasPrefix } from "../keys/index.ts";
 import { differs, type KeyChange } from "./pair-keys.ts";
@@ -33,8 +33,8 @@ export function planImport(pair: KeyChange, { prunes, leased }: ImportPolicy): I
   const { current, target } = pair;
   const liveLease = current?.lease ?? 0n;
   if (target === undefined && !prunes) return { kind: "ignore" };
-  if (leased === "permanent") return writeWithLease(pair, 0n);
   if (!differs(pair)) return { kind: "unchanged" };
+  if (leased === "permanent") return writeWithLease(pair, 0n);
 
   if (liveLease !== 0n) {
     if (leased === "skip") return { kind: "skip", reason: "it has a lease in the cluster" };

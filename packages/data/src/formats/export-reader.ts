@@ -2,6 +2,7 @@
  * Validates the objects of an export, one at a time. A file with a header must end with a trailer. A file with neither is a
  * selection of keys, such as the output of jq.
  */
+import { Base64Signs } from "./base64-signs.ts";
 import { type ExportHeader, exportVersion } from "./export-writer.ts";
 import { base64Field, countField, type FieldPlace, type FileEntry, type FileFacts, textField } from "./file-entry.ts";
 import { KeyFileError, quoted } from "./key-file-error.ts";
@@ -28,6 +29,12 @@ export class ExportReader {
   #statedCount: number | undefined;
   #count = 0;
   #line = 1;
+  /** Undefined if the user has named the format, and so has said that keys and values are text. */
+  readonly #signs: Base64Signs | undefined;
+
+  constructor({ isFormatGiven }: { readonly isFormatGiven: boolean }) {
+    this.#signs = isFormatGiven ? undefined : new Base64Signs();
+  }
 
   /** Validates the next JSON value and returns it as a `FileEntry`. Returns undefined for the header and the trailer. */
   read(value: unknown, line: number): FileEntry | undefined {
@@ -43,11 +50,19 @@ export class ExportReader {
     if ("etcd_export_end" in fields) return void this.#readTrailer(fields);
 
     this.#count++;
-    return entryOf(fields, line);
+    if (this.#header === undefined) this.#signs?.add(fields, line);
+    try {
+      return entryOf(fields, line);
+    } catch (error) {
+      // A record of `get` may lack its value, or have a decimal lease ID. The wrong format is then the better explanation.
+      this.#signs?.check();
+      throw error;
+    }
   }
 
   /** Throws if the export has a header but no trailer. Otherwise returns the header, if any, and whether the file is partial or edited. */
   finish(): FileFacts {
+    this.#signs?.check();
     if (this.#header === undefined)
       return { partialReason: "the export lacks its first and last line, so it may be cut off", warnings: [] };
     if (this.#statedCount === undefined) {

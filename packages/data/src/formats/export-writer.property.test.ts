@@ -25,14 +25,14 @@ const record = fc
   })
   .map((one) => ({ ...one, ttl: one.lease === 0n ? undefined : one.ttl }));
 
-test("an export round-trips any records, read in chunks of any size, and has no control characters except newlines", async () => {
+test("an export round-trips any records, read in chunks of any size, and is printable ASCII", async () => {
   const records = fc.uniqueArray(record, { selector: ({ key }) => key.join() });
   await fc.assert(
     fc.asyncProperty(records, fc.integer({ min: 1, max: 200 }), async (unsorted, chunkBytes) => {
       const written = unsorted.toSorted((left, right) => compareBytes(left.key, right.key));
       let content = "";
       for await (const piece of writeExport({ prefix: new Uint8Array(), revision: 9 }, written)) content += piece;
-      assert.doesNotMatch(content.replaceAll("\n", ""), /[\p{Cc}\p{Bidi_Control}\u2028]/u);
+      assert.match(content, /^[ -~\n]*$/);
 
       const encoded = Buffer.from(content);
       const file = await openKeyFile(function* () {

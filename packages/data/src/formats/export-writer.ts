@@ -1,6 +1,7 @@
 /**
  * Writes the export format: JSON Lines with a header, one line for each key in key order, and a trailer that proves that the
- * file is complete. It has no timestamps, so the line of a key changes only when the key does.
+ * file is complete. It has no timestamps, so the line of a key changes only when the key does. It is ASCII, so that
+ * it survives a shell that converts the output of a program, as Windows PowerShell does.
  */
 import { encodeBase64, type KeyRecord, readableText, type SortedRecords } from "../keys/index.ts";
 import { escapeJsonControls } from "../lines/index.ts";
@@ -28,11 +29,15 @@ export async function* writeExport({ prefix, revision }: ExportHeader, records: 
     piece += `${recordJson(record)}\n`;
     count++;
     if (piece.length < pieceLength) continue;
-    yield piece;
+    yield asciiJson(piece);
     piece = "";
   }
 
-  yield `${piece}{"etcd_export_end":true,"keys":${count}}\n`;
+  yield `${asciiJson(piece)}{"etcd_export_end":true,"keys":${count}}\n`;
+}
+
+function asciiJson(json: string): string {
+  return json.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 /** Returns the JSON text of one key's line in an export, without the line feed. */

@@ -1,3 +1,3 @@
 export { bytesMember, type ExportHeader, recordJson, writeExport } from "./export-writer.ts";
-export { type KeyFile, type KeyFileFormat, keyFileFormats, openKeyFile } from "./key-file.ts";
+export { type KeyFile, type KeyFileFormat, type KeyFileOptions, keyFileFormats, openKeyFile } from "./key-file.ts";
 export { KeyFileError } from "./key-file-error.ts";

@@ -1,18 +1,19 @@
 /** Tests that a file in each import format yields its keys and values as written, or an error with the line number and cause. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { openKeyFile } from "./key-file.ts";
+import { type KeyFileOptions, openKeyFile } from "./key-file.ts";
 
-const open = (content: string | Uint8Array) => openKeyFile(() => [Buffer.from(content)]);
+const open = (content: string | Uint8Array, options?: KeyFileOptions) =>
+  openKeyFile(() => [Buffer.from(content)], options);
 const header = '{"etcd_export":1,"prefix":"","revision":3}';
 const trailer = '{"etcd_export_end":true,"keys":2}';
 const exportOf = (...lines: string[]) => [header, ...lines, trailer, ""].join("\n");
 const lineA = '{"key":"a","value":"é"}';
 const lineB = '{"key":"b","value_base64":""}';
 
-async function pairsOf(content: string | Uint8Array): Promise<string[]> {
+async function pairsOf(content: string | Uint8Array, options?: KeyFileOptions): Promise<string[]> {
   const pairs: string[] = [];
-  for await (const { key, value } of (await open(content)).records())
+  for await (const { key, value } of (await open(content, options)).records())
     pairs.push(`${Buffer.from(key)}=${Buffer.from(value)}`);
   return pairs;
 }
@@ -101,4 +102,97 @@ test("openKeyFile() warns if a file lacks some of its keys, or has Consul flags,
 test("an export's prefix and revision are ignored if it has a key outside that prefix", async () => {
   const file = await open(exportOf(lineA, lineB).replace('"prefix":""', '"prefix":"a"'));
   assert.deepEqual(file.header, { prefix: undefined, revision: 0 });
+});
+
+test("records that jq took from the output of get or of Consul are refused as text, and decoded with the format", async () => {
+  const first = '{"key":"L2EvYg==","create_revision":2,"mod_revision":2,"version":1,"value":"/w==","lease":7}';
+  const second = '{"key":"L2EvYw==","create_revision":3,"mod_revision":3,"version":1}';
+  const plain = first.replace(',"lease":7', "");
+  const indented = JSON.stringify(JSON.parse(plain), undefined, 2);
+  const withoutRevisions = '{"key":"YQ==","value":"MQ=="}\n{"key":"Yg==","value":"Mg=="}';
+
+  for (const content of [plain, indented, second, `${first}\n${second}`, `[${first}]`, withoutRevisions]) {
+    await assert.rejects(open(content), /--format get/, content);
+    assert.match((await open(content, { format: "get" })).partialReason ?? "", /selection/);
+  }
+  assert.deepEqual(await pairsOf(`${first}\n${second}`, { format: "get" }), ["/a/b=\ufffd", "/a/c="]);
+  assert.deepEqual(await pairsOf(withoutRevisions, { format: "export" }), ["YQ===MQ==", "Yg===Mg=="]);
+
+  const consul = '{"key":"a/b","value":"MQ=="}\n{"key":"a/c","value":"Mg=="}';
+  for (const content of [consul, plain.replace("L2EvYg==", "/a/b-c"), '{"key":"a","flags":0,"value":"MQ=="}']) {
+    await assert.rejects(open(content), /--format consul/, content);
+  }
+  assert.deepEqual(await pairsOf(consul, { format: "consul" }), ["a/b=1", "a/c=2"]);
+  assert.deepEqual(await pairsOf(consul.replaceAll('"value"', '"flags":0,"value"')), ["a/b=1", "a/c=2"]);
+
+  await assert.rejects(open('{"L2EvYg==":"MQ=="}'), /look like Base64/);
+  await assert.rejects(open('{"header":{"revision":3},"deleted":1,"prev_kvs":[]}'), /unknown field "deleted"/);
+});
+
+test("text that happens to be valid Base64 is imported as text", async () => {
+  const line = '{"key":"/app/db1","value":"MQ==","create_revision":2,"mod_revision":2,"version":1}';
+  assert.deepEqual(await pairsOf(line), ["/app/db1=MQ=="]);
+  assert.deepEqual(await pairsOf("name: test"), ["name=test"]);
+  assert.deepEqual(await pairsOf(exportOf('{"key":"YQ==","value":"MQ=="}')), ["YQ===MQ=="]);
+});
+
+test("text that PowerShell has read in a legacy code page is refused, and real text in those letters is not", async () => {
+  for (const garbled of ["Z├╝rich", "ZÃ¼rich", "µù¥µ£¼", "╨Ь╨╕╤А"]) {
+    const text = `\ufeffa: 1\r\ncity: ${garbled}`;
+    for (const content of [text, Buffer.from(text, "utf16le")]) {
+      await assert.rejects(open(content), /line 2: the text is garbled/);
+    }
+    assert.deepEqual(await pairsOf(`city: ${garbled}`), [`city=${garbled}`]);
+  }
+
+  for (const text of ["Zürich", "größer", "рай и ад", "日本", "├── a"]) {
+    assert.deepEqual(await pairsOf(Buffer.from(`\ufeffa: ${text}`, "utf16le")), [`a=${text}`]);
+  }
+});
+
+test("with isNested, the maps and lists of JSON and YAML become the same paths", async () => {
+  const json = '{"/app/":{"db":{"/host":"a","port":1.10},"zones":["x",{"n":"no"}],"none":{}},"top":""}';
+  const yaml = "/app/:\n  db: {/host: a, port: 1.10}\n  zones:\n  - x\n  - n: no\n  none: {}\ntop:";
+
+  for (const content of [json, yaml]) {
+    const expected = ["/app/db/host=a", "/app/db/port=1.10", "/app/zones/0=x", "/app/zones/1/n=no", "top="];
+    assert.deepEqual(await pairsOf(content, { isNested: true }), expected);
+    assert.match((await open(content, { isNested: true })).warnings[0]!, /empty maps and lists give no key/);
+    await assert.rejects(open(content), /pass --nested/);
+  }
+});
+
+test("a YAML merge key adds the members that the map does not define, from the first source that has them", async () => {
+  const yaml = "a: &a {x: 1, y: 1}\nb: &b {y: 2, z: 2}\nc:\n  x: 3\n  <<: [*a, *b]";
+  assert.deepEqual((await pairsOf(yaml, { isNested: true })).slice(4), ["c/x=3", "c/y=1", "c/z=2"]);
+});
+
+test("a nested file that is ambiguous is refused with the line and the cause", async () => {
+  const cases: [string, RegExp][] = [
+    ["a/b: 1\na:\n  b: 2", /line 3: "a\/b" is already defined on line 1/],
+    ["a: {b: 1}\na: {c: 2}", /line 2: "a" is already defined on line 1/],
+    ["a: &a\n  b: *a", /line 2: .* alias without an anchor/],
+    ["a:\n  <<: x", /line 2: "<<" merges only maps/],
+    ["a: !vault\n  b: 1", /line 1: .* has a YAML tag/],
+    ['{"a":[\nnull]}', /line 2: the list item is null/],
+    [samples["the output of get"], /"get", which is not nested/],
+    [samples["an export"], /"export", which is not nested/],
+  ];
+  for (const [content, message] of cases) await assert.rejects(open(content, { isNested: true }), message);
+});
+
+test("YAML aliases count toward the limits on size and on the number of keys", async () => {
+  const copies = Array.from({ length: 3_000 }, (_, i) => `k${i}: *a`).join("\n");
+  await assert.rejects(
+    open(`a: &a ${"x".repeat(100_000)}\n${copies}`),
+    /line 2\d{3}: the keys and values exceed 256 MiB/,
+  );
+
+  const levels = Array.from({ length: 9 }, (_, i) => `l${i + 1}: &l${i + 1} [${`*l${i},`.repeat(10)}]`);
+  await assert.rejects(open(["l0: &l0 []", ...levels].join("\n"), { isNested: true }), /more than a million keys/);
+});
+
+test("a compressed file is refused with the program that unpacks it", async () => {
+  await assert.rejects(open("PK\x03\x04\xff"), /unpack it with unzip/);
+  await assert.rejects(open(Uint8Array.of(0x28, 0xb5, 0x2f, 0xfd)), /unpack it with unzstd/);
 });

@@ -5,13 +5,13 @@
 import { compareBytes, hasPrefix, type KeyRecord } from "../keys/index.ts";
 import { ExportReader } from "./export-reader.ts";
 import type { FileContent, FileEntry, FileFacts } from "./file-entry.ts";
-import { readJsonFormat } from "./json-formats.ts";
+import { notAMap, readJsonFormat } from "./json-formats.ts";
 import { KeyFileError, quoted } from "./key-file-error.ts";
 import { parseJson } from "./parse-json.ts";
 import { type Chunks, readLines, textLengthMax } from "./read-lines.ts";
 import { readYamlMap } from "./yaml-map.ts";
 
-/** The formats: an export, a flat JSON or YAML map, `etcdctl get -w json` and `consul kv export`. */
+/** The formats: an export, a JSON or YAML map, `etcdctl get -w json` and `consul kv export`. */
 export const keyFileFormats = ["export", "json", "yaml", "get", "consul"] as const;
 
 /** The name of one of the `keyFileFormats`. */
@@ -20,6 +20,8 @@ export type KeyFileFormat = (typeof keyFileFormats)[number];
 /** A key file whose entire content has been validated. */
 export interface KeyFile extends FileFacts {
   readonly keyCount: number;
+  /** The combined size of all keys and values. */
+  readonly totalBytes: number;
   /** The entry with the largest combined size of key and value. */
   readonly largest: FileEntry | undefined;
   /** Returns the keys in key order. */
@@ -32,6 +34,8 @@ export interface KeyFileOptions {
   readonly format?: KeyFileFormat | undefined;
   /** The file's name, whose extension distinguishes flow-style YAML from JSON. */
   readonly name?: string | undefined;
+  /** Whether the nested maps and lists of a JSON or YAML map become paths. By default they are an error. */
+  readonly isNested?: boolean | undefined;
 }
 
 /** Validates a file. `open` must return the same bytes each time. Rejects with `KeyFileError` at the first fault. */
@@ -39,12 +43,14 @@ export async function openKeyFile(open: () => Chunks, options: KeyFileOptions = 
   const isLineByLine = (options.format ?? "export") === "export" && (await beginsWithExportLine(open()));
   if (!isLineByLine) return sortedInMemory(await readDocument(open(), options));
 
-  const reader = new ExportReader();
+  if (options.isNested === true) throw notAMap(1, "export");
+
+  const reader = new ExportReader({ isFormatGiven: options.format !== undefined });
   const survey = new Survey();
   for await (const entry of exportEntries(open(), reader)) survey.add(entry);
 
   const facts = reader.finish();
-  const records = () => exportEntries(open(), new ExportReader());
+  const records = () => exportEntries(open(), new ExportReader({ isFormatGiven: true }));
   if (survey.firstUnsorted === undefined) return survey.describe(facts, records);
 
   if (survey.totalBytes > 4 * textLengthMax) {
@@ -93,7 +99,8 @@ function parseLine(text: string, line: number): unknown {
   }
 }
 
-async function readDocument(chunks: Chunks, { format, name = "" }: KeyFileOptions): Promise<FileContent> {
+async function readDocument(chunks: Chunks, options: KeyFileOptions): Promise<FileContent> {
+  const { format, name = "", isNested = false } = options;
   const lines: string[] = [];
   let length = 0;
   for await (const group of readLines(chunks)) {
@@ -109,8 +116,10 @@ async function readDocument(chunks: Chunks, { format, name = "" }: KeyFileOption
   if (text.startsWith("```")) throw new KeyFileError(1, "the file is a Markdown code block; remove the lines with ```");
 
   const looksLikeJson = /\.jsonl?$/i.test(name) || (/^\s*[[{]/.test(text) && !/\.ya?ml$/i.test(name));
-  if (format === "yaml" || (format === undefined && !looksLikeJson)) return readYamlMap(text);
-  return readJsonFormat(text, format);
+  if (format === "yaml" || (format === undefined && !looksLikeJson)) {
+    return readYamlMap(text, { isNested, isFormatGiven: format !== undefined });
+  }
+  return readJsonFormat(text, { givenFormat: format, isNested });
 }
 
 function sortedInMemory({ entries, ...facts }: FileContent): KeyFile {
@@ -156,6 +165,6 @@ class Survey {
     const hasStrayKeys = prefix && [this.#first, this.#last].some((entry) => entry && !hasPrefix(entry.key, prefix));
     const header = hasStrayKeys ? { prefix: undefined, revision: 0 } : facts.header;
 
-    return { ...facts, header, keyCount: this.#keyCount, largest: this.#largest, records };
+    return { ...facts, header, keyCount: this.#keyCount, totalBytes: this.totalBytes, largest: this.#largest, records };
   }
 }

@@ -1,4 +1,5 @@
 /** Decodes a stream of bytes into lines: UTF-8, or the UTF-16 that Windows PowerShell writes, with any line ending. */
+import { MisreadDetector } from "./code-pages.ts";
 import { KeyFileError } from "./key-file-error.ts";
 
 /** The bytes of a file, in pieces of any size. */
@@ -9,16 +10,31 @@ export const textLengthMax = 256 * 1024 * 1024;
 
 const lineEnd = /\r\n|\n|\r/;
 
+/** The magic numbers of compressed files and archives, and the program that unpacks each. */
+const packers = [
+  { magic: "\x1f\x8b", offset: 0, tool: "gunzip" },
+  { magic: "PK\x03\x04", offset: 0, tool: "unzip" },
+  { magic: "(\xb5/\xfd", offset: 0, tool: "unzstd" },
+  { magic: "\xfd7zXZ", offset: 0, tool: "unxz" },
+  { magic: "1AY&SY", offset: 4, tool: "bunzip2" },
+  { magic: "\0ustar", offset: 256, tool: "tar" },
+];
+
 /** Yields batches of lines, without line endings. The final line is the text after the last line ending, and may be empty. */
 export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
+  let detector: MisreadDetector | undefined;
   let line = 1;
   let rest = "";
   let followsReturn = false;
 
   for await (const chunk of chunks) {
     if (chunk.length === 0) continue;
-    decoder ??= new TextDecoder(encodingOf(chunk), { fatal: true });
+    if (decoder === undefined) {
+      decoder = new TextDecoder(encodingOf(chunk), { fatal: true });
+      // PowerShell writes UTF-16, or UTF-8 with a byte order mark.
+      if (decoder.encoding !== "utf-8" || chunk[0] === 0xef) detector = new MisreadDetector();
+    }
 
     let text: string;
     try {
@@ -33,6 +49,7 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
     followsReturn = text.endsWith("\r");
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
+    if (detector !== undefined) for (const [at, one] of lines.entries()) detector.add(one, line + at);
     line += lines.length;
     if (rest.length > textLengthMax) throw new KeyFileError(line, "the line is longer than 256 MiB");
     yield lines;
@@ -43,12 +60,28 @@ export async function* readLines(chunks: Chunks): AsyncGenerator<string[]> {
   } catch {
     throw new KeyFileError(line, "the file is cut off in the middle of a character, or is not UTF-8");
   }
+
+  detector?.add(rest, line);
+  refuseMisread(detector);
   yield [rest];
 }
 
+function refuseMisread(detector: MisreadDetector | undefined): void {
+  const finding = detector?.finding();
+  if (finding === undefined) return;
+
+  const problem = `the text is garbled: UTF-8 was read as code page ${finding.codePage}, as PowerShell's ">" and "|" do`;
+  const advice = "use the original file or, if the text is right, save it as UTF-8 without a byte order mark";
+  throw new KeyFileError(finding.line, `${problem}; ${advice}`);
+}
+
 /** Detects a file's encoding from its first two bytes. The first byte of a UTF-16 byte order mark never occurs in UTF-8. */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0x1f && second === 0x8b) throw new KeyFileError(1, "the file is compressed; unpack it with gunzip");
+function encodingOf(start: Uint8Array): string {
+  const head = String.fromCharCode(...start.subarray(0, 512));
+  const tool = packers.find(({ magic, offset }) => head.startsWith(magic, offset))?.tool;
+  if (tool !== undefined) throw new KeyFileError(1, `the file is compressed or an archive; unpack it with ${tool}`);
+
+  const [first, second] = start;
   if (first === 0xff || (first !== 0 && second === 0)) return "utf-16le";
   return first === 0xfe ? "utf-16be" : "utf-8";
 }

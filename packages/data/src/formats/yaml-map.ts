@@ -1,13 +1,27 @@
-/** Reads a flat YAML map. Every scalar is text, so `no`, `1.10` and `007` stay as they were typed. */
-import type { ParsedNode, Scalar } from "yaml";
-import { base64Field, type FieldPlace, type FileContent, plainEntry, textField } from "./file-entry.ts";
-import { KeyFileError, quoted } from "./key-file-error.ts";
+/** Reads a YAML map. Every scalar is text, so `no`, `1.10` and `007` stay as they were typed. */
+import type { Pair, ParsedNode, Scalar, YAMLMap, YAMLSeq } from "yaml";
+import { binaryText } from "../keys/index.ts";
+import { base64Field, type FieldPlace, type FileContent, textField } from "./file-entry.ts";
+import { KeyFileError } from "./key-file-error.ts";
+import {
+  copiedMembersMax,
+  flattenMap,
+  listMembers,
+  type MapMember,
+  type MapNode,
+  type MapOptions,
+  quotedName,
+} from "./map-tree.ts";
+
+type Yaml = typeof import("yaml");
+type ParsedPair = Pair<ParsedNode, ParsedNode | null>;
 
 const standardTag = "tag:yaml.org,2002:";
 
 /** Loads the YAML parser and reads the text. Rejects with `KeyFileError`. */
-export async function readYamlMap(text: string): Promise<FileContent> {
-  const { isAlias, isMap, isScalar, LineCounter, parseAllDocuments } = await import("yaml");
+export async function readYamlMap(text: string, options: MapOptions): Promise<FileContent> {
+  const yaml = await import("yaml");
+  const { isMap, isScalar, LineCounter, parseAllDocuments } = yaml;
   const lineCounter = new LineCounter();
   const lineAt = (offset: number) => Math.max(1, lineCounter.linePos(offset).line);
 
@@ -28,27 +42,94 @@ export async function readYamlMap(text: string): Promise<FileContent> {
     throw new KeyFileError(lineAt(root?.range[0] ?? 0), 'expected an export, JSON, or YAML lines such as "key: value"');
   }
 
-  const anchors = new Map<string, Scalar.Parsed>();
-  const bytesOf = (node: ParsedNode | null, place: FieldPlace): Uint8Array => {
-    const scalar = isAlias(node) ? anchors.get(node.source) : node;
-    const refuse = (problem: string) => new KeyFileError(place.line, `${place.name} ${problem}`);
-    if (scalar === null) throw refuse('is missing; write "" for an empty one');
-    if (scalar === undefined) throw refuse('is an alias without an anchor; quote text that begins with "*"');
-    if (!isScalar(scalar)) throw refuse("is a map or a list; the map must be flat, so quote it or use a | block");
+  return flattenMap(new TreeBuilder(yaml, lineAt).membersOf(root.items), options);
+}
 
-    if (scalar.anchor !== undefined) anchors.set(scalar.anchor, scalar);
-    return scalarBytes(scalar, place);
-  };
+/** Converts the nodes of a document in their order, so that an alias can refer only to a node that is complete. */
+class TreeBuilder {
+  readonly #yaml: Yaml;
+  readonly #lineAt: (offset: number) => number;
+  readonly #anchors = new Map<string, MapNode>();
+  /** The nodes that are lists, which cannot be merged into a map. */
+  readonly #lists = new Set<MapNode>();
+  #mergedCount = 0;
 
-  const entries = root.items.map(({ key, value }) => {
-    const line = lineAt(key.range[0]);
-    return plainEntry({
-      key: bytesOf(key, { name: "the key", line }),
-      value: bytesOf(value, { name: `the value of ${quoted(String(key))}`, line }),
-      line,
+  constructor(yaml: Yaml, lineAt: (offset: number) => number) {
+    this.#yaml = yaml;
+    this.#lineAt = lineAt;
+  }
+
+  /** Returns the members of a map. A merge key (`<<`) adds those members of other maps whose names are not taken. */
+  membersOf(pairs: readonly ParsedPair[]): MapMember[] {
+    const members = new Map<string, MapMember>();
+    const merged: MapMember[][] = [];
+
+    for (const { key, value } of pairs) {
+      const line = this.#lineAt(key.range[0]);
+      const name = this.#nodeOf(key, { name: "the key", line });
+      if (!(name instanceof Uint8Array)) throw new KeyFileError(line, "the key is a map or a list; quote it");
+
+      const node = this.#nodeOf(value, { name: `the value of ${quotedName(name)}`, line });
+      const isMergeKey = this.#yaml.isScalar(key) && key.type === "PLAIN" && key.source === "<<";
+      if (isMergeKey) {
+        merged.push(this.#merged(node, line));
+        continue;
+      }
+
+      const earlier = members.get(binaryText(name));
+      if (earlier) throw new KeyFileError(line, `${quotedName(name)} is already defined on line ${earlier.line}`);
+      members.set(binaryText(name), { name, node, line });
+    }
+
+    for (const member of merged.flat()) {
+      if (!members.has(binaryText(member.name))) members.set(binaryText(member.name), member);
+    }
+    return [...members.values()];
+  }
+
+  #merged(node: MapNode, line: number): MapMember[] {
+    const maps = node instanceof Uint8Array || !this.#lists.has(node) ? [node] : node.map((item) => item.node);
+    return maps.flatMap((map) => {
+      if (map instanceof Uint8Array || this.#lists.has(map)) {
+        throw new KeyFileError(line, '"<<" merges only maps; quote it if it is the name of a key');
+      }
+
+      this.#mergedCount += map.length;
+      if (this.#mergedCount > copiedMembersMax) {
+        throw new KeyFileError(line, "merge keys add more than a million keys; split the file");
+      }
+      return map.map((member) => ({ ...member, line }));
     });
-  });
-  return { entries, warnings: [] };
+  }
+
+  #nodeOf(parsed: ParsedNode | null, place: FieldPlace): MapNode {
+    const refuse = (problem: string) => new KeyFileError(place.line, `${place.name} ${problem}`);
+    if (parsed === null) throw refuse('is missing; write "" for an empty one');
+    if (this.#yaml.isAlias(parsed)) {
+      const anchored = this.#anchors.get(parsed.source);
+      if (anchored === undefined) throw refuse('is an alias without an anchor; quote text that begins with "*"');
+      return anchored;
+    }
+
+    const node = this.#yaml.isScalar(parsed) ? scalarBytes(parsed, place) : this.#collectionOf(parsed, place);
+    if (parsed.anchor !== undefined) this.#anchors.set(parsed.anchor, node);
+    return node;
+  }
+
+  #collectionOf(parsed: YAMLMap.Parsed | YAMLSeq.Parsed, place: FieldPlace): MapNode {
+    if (parsed.tag !== undefined && !/^tag:yaml\.org,2002:(map|seq)$/.test(parsed.tag)) {
+      throw new KeyFileError(place.line, `${place.name} has a YAML tag; remove it, or quote the value`);
+    }
+    if (this.#yaml.isMap(parsed)) return this.membersOf(parsed.items);
+
+    const items = parsed.items.map((item) => {
+      const line = this.#lineAt(item.range[0]);
+      return { node: this.#nodeOf(item, { name: "the list item", line }), line };
+    });
+    const list = listMembers(items);
+    this.#lists.add(list);
+    return list;
+  }
 }
 
 function scalarBytes({ source, tag, anchor, type }: Scalar.Parsed, place: FieldPlace): Uint8Array {

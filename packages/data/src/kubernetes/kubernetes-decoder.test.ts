@@ -1,9 +1,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { deflateRawSync, inflateRawSync } from "node:zlib";
 import fc from "fast-check";
 import { loadKubernetesDecoder } from "./kubernetes-decoder.ts";
 
-const decode = await loadKubernetesDecoder();
+const decode = await loadKubernetesDecoder((data) => inflateRawSync(data));
 
 type Value = bigint | string | Uint8Array | Fields;
 type Fields = { readonly [number: number]: Value | Value[] };
@@ -132,4 +133,38 @@ test("any well-formed protobuf message decodes to valid JSON with no control cha
       assert.doesNotMatch(text, /(?!\n)\p{Cc}/u);
     }),
   );
+});
+
+/** Returns a compression frame. Its CRC-32C is computed here with a table, and checked against the standard's test value. */
+function framed(algorithm: number, body: Iterable<number>): Buffer {
+  const step = (crc: number) => (crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1);
+  const table = Array.from({ length: 256 }, (_, byte) => Array.from({ length: 8 }).reduce<number>(step, byte));
+  const crc32c = (bytes: number[]) => ~bytes.reduce((crc, byte) => table[(crc ^ byte) & 255]! ^ (crc >>> 8), ~0) >>> 0;
+  assert.equal(crc32c([...Buffer.from("123456789")]), 0xe3069283);
+
+  const head = [...Buffer.from("\0k8s"), algorithm];
+  const frame = Buffer.from([...head, 0, 0, 0, 0, ...body]);
+  frame.writeUInt32LE(crc32c([...head, ...body]), head.length);
+  return frame;
+}
+
+const compressed = (object: Uint8Array, length = object.length) =>
+  framed(1, [...varint(BigInt(length)), ...deflateRawSync(object)]);
+
+test("an object in a compression frame is decoded and masked like the object itself", () => {
+  const configMap = stored("v1 ConfigMap", { 2: { 1: "motd", 2: "hello ".repeat(300) } });
+  for (const object of [secret, configMap, Buffer.from('{"apiVersion":"a/v1","kind":"A"}')]) {
+    for (const frame of [framed(0, object), compressed(object)]) assert.deepEqual(decode(frame), decode(object));
+  }
+});
+
+test("a compression frame that cannot be read shows none of its content", () => {
+  const frame = framed(0, secret);
+  const cut = Array.from({ length: frame.length - 4 }, (_, length) => frame.subarray(0, 4 + length));
+  const wrongLengths = [secret.length + 1, 2 ** 27].map((length) => compressed(secret, length));
+
+  for (const value of [...cut, ...wrongLengths, framed(0, Buffer.from("hunter2")), frame.with(20, 0)]) {
+    assert.match(textOf(value), /^<damaged Kubernetes object, \d+ bytes>$/);
+  }
+  assert.match(textOf(framed(2, secret)), /^<unknown compression of a Kubernetes object, \d+ bytes>$/);
 });

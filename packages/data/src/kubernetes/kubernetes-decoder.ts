@@ -1,8 +1,9 @@
 /**
  * Decodes the values that kube-apiserver stores into readable text. It handles built-in kinds in protobuf, custom resources in
- * JSON, and encrypted values.
+ * JSON, either of them in a compression frame, and encrypted values.
  */
 import { escapeJsonControls, jsonLines, strictText } from "../lines/index.ts";
+import { type DeflateFrame, readFrame } from "./compression-frame.ts";
 import { maskSecret } from "./mask-secret.ts";
 import { jsonMembers } from "./message-json.ts";
 import { loadSchema, type Schema } from "./schema.ts";
@@ -21,30 +22,49 @@ export type KubernetesDecoder = (
   options?: { readonly showSecrets?: boolean },
 ) => DecodedValue | undefined;
 
+/** Decompresses raw DEFLATE data. Returns undefined if it is malformed, or if the result would exceed `bytesMax`. */
+export type Inflate = (data: Uint8Array, bytesMax: number) => Uint8Array | undefined;
+
 const protobufMagic = "k8s\0";
 const encryptedPrefix = /^k8s:enc:(?:([\w-]+):v\d+:([ -9;-~]*):)?/;
 const prefixBytesMax = 256;
 
-/** Loads the table of built-in kinds and returns a decoder. */
-export async function loadKubernetesDecoder(): Promise<KubernetesDecoder> {
+/** Loads the table of built-in kinds and returns a decoder. Without `inflate`, a compressed object counts as damaged. */
+export async function loadKubernetesDecoder(inflate?: Inflate): Promise<KubernetesDecoder> {
   const schema = await loadSchema();
 
   return (value, { showSecrets = false } = {}) => {
-    const start = String.fromCharCode(...value.subarray(0, prefixBytesMax));
-    const encrypted = encryptedPrefix.exec(start);
-    if (encrypted !== null) {
-      const [, provider, name] = encrypted;
-      const how = provider === undefined ? "" : ` with ${provider} "${name}"`;
-      return { form: "encrypted", text: `<encrypted by kube-apiserver${how}, ${value.length} bytes>` };
-    }
+    const frame = readFrame(value);
+    if (frame === undefined) return decodeObject(schema, value, showSecrets);
 
-    if (!start.startsWith(protobufMagic)) {
-      return /^\s*\{/.test(start) ? fromJson(strictText(value), showSecrets) : undefined;
-    }
-
-    const decoded = fromJson(envelopeJson(schema, value.subarray(protobufMagic.length)), showSecrets);
-    return decoded ?? { form: "damaged", text: `<damaged Kubernetes object, ${value.length} bytes>` };
+    const object =
+      frame.kind === "deflate" ? inflated(frame, inflate) : frame.kind === "stored" ? frame.body : undefined;
+    const problem = frame.kind === "unknown" ? "unknown compression of a" : "damaged";
+    const decoded = object && decodeObject(schema, object, showSecrets);
+    return decoded ?? { form: "damaged", text: `<${problem} Kubernetes object, ${value.length} bytes>` };
   };
+}
+
+function inflated({ body, plainBytes }: DeflateFrame, inflate: Inflate | undefined): Uint8Array | undefined {
+  const object = inflate?.(body, plainBytes);
+  return object?.length === plainBytes ? object : undefined;
+}
+
+function decodeObject(schema: Schema, value: Uint8Array, showSecrets: boolean): DecodedValue | undefined {
+  const start = String.fromCharCode(...value.subarray(0, prefixBytesMax));
+  const encrypted = encryptedPrefix.exec(start);
+  if (encrypted !== null) {
+    const [, provider, name] = encrypted;
+    const how = provider === undefined ? "" : ` with ${provider} "${name}"`;
+    return { form: "encrypted", text: `<encrypted by kube-apiserver${how}, ${value.length} bytes>` };
+  }
+
+  if (!start.startsWith(protobufMagic)) {
+    return /^\s*\{/.test(start) ? fromJson(strictText(value), showSecrets) : undefined;
+  }
+
+  const decoded = fromJson(envelopeJson(schema, value.subarray(protobufMagic.length)), showSecrets);
+  return decoded ?? { form: "damaged", text: `<damaged Kubernetes object, ${value.length} bytes>` };
 }
 
 /**

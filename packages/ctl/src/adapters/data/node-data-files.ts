@@ -19,6 +19,7 @@ import {
   restoreToJournal,
 } from "@etcd-ts/server/node";
 import type { DataFile, DataFiles } from "../../ports/index.ts";
+import { unzipped } from "../unpack/index.ts";
 import { hashFile } from "./hash-file.ts";
 
 const descriptors = new WeakMap<DataFile, number>();
@@ -28,14 +29,15 @@ export const nodeDataFiles: DataFiles = {
   guardingOwners,
 
   async open(path) {
-    const handle = await open(path, "r");
-    if ((await handle.stat()).isDirectory()) {
-      await handle.close();
+    const opened = await open(path, "r");
+    if ((await opened.stat()).isDirectory()) {
+      await opened.close();
       throw new Error(
         `${path} is a folder, not a snapshot file. For the archive of a continuous backup, pass ${pathToFileURL(path).href}`,
       );
     }
 
+    const handle = await unzipped(opened, path);
     const file: DataFile = {
       sizeBytes: async () => (await handle.stat()).size,
       read: async (into, position) => (await handle.read(into, 0, into.length, position)).bytesRead,

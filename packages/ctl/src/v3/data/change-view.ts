@@ -38,7 +38,7 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
     const isSame = compareBytes(current.value, target.value) === 0;
     return isSame
       ? heading
-      : `${heading}    (the values differ only in masked or encrypted data, or in their encoding)\n`;
+      : `${heading}    (the values differ only in masked or encrypted data, in managedFields, or in their encoding)\n`;
   }
 
   const kind: keyof typeof lineSigns = after === undefined ? "removed" : "added";
@@ -51,7 +51,7 @@ export function changeLines(change: KeyChange, decoder?: ValueDecoder): string {
   });
 
   // The diff of a masked Kubernetes Secret shows only changes to its metadata, so add a note that the masked data may differ too.
-  const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes('"<masked>"');
+  const isMasked = decoder !== undefined && hasBoth && `${before}${after}`.includes("<masked>");
   return heading + body.join("") + (isMasked ? "    (the masked data may differ too)\n" : "");
 }
 

@@ -13,6 +13,13 @@ export function dataCommand(command: Command<Session> & { run(session: Session):
     isWhole: true,
     group: helpTitles.keys,
     async run(session) {
+      // The listener stays, because the last output is written after the command has returned.
+      const { shell } = session;
+      shell.onOutputError?.(({ exitCode, message }) => {
+        if (message !== "") shell.err(`Error: ${message}\n`);
+        shell.end(message === "" ? exitCode : (command.usageExitCode ?? exitCode));
+      });
+
       try {
         const { format } = session;
         if (format !== "simple" && format !== "json") {

@@ -3,7 +3,7 @@ import { differs, type KeyChange, pairKeys } from "@etcd-ts/data";
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { bytesOf } from "../../text/index.ts";
-import { decodeFlags, decoderOf } from "../decode.ts";
+import { decodeFlags, decoderOf, managedFieldsFlag } from "../decode.ts";
 import { textFlag } from "../flag.ts";
 import { ProgressLine } from "../progress-line.ts";
 import type { Session } from "../session.ts";
@@ -32,12 +32,17 @@ file's keys, unless --prefix is given. The exit code is 0 without differences, 1
 
 ${sourceHelp}`,
   usageExitCode: diffExitCodes.trouble,
-  flags: [textFlag("prefix", "Compare all keys with this prefix, and no others"), ...decodeFlags, ...sourceFlags],
+  flags: [
+    textFlag("prefix", "Compare all keys with this prefix, and no others"),
+    ...decodeFlags,
+    managedFieldsFlag,
+    ...sourceFlags,
+  ],
   async run(session) {
     const { flags, shell } = session;
     const names = sourceNames(session);
     const prefix = flags.isSet("prefix") ? bytesOf(flags.text("prefix")) : undefined;
-    const decoder = await decoderOf(session);
+    const decoder = await decoderOf(session, { isForDiff: true });
     const isJson = session.format === "json";
 
     const progress = new ProgressLine(shell, { title: "Comparing" });

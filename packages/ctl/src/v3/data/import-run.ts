@@ -1,15 +1,6 @@
 /** Plans, writes and reports an import a few batches at a time, so that memory use does not grow with the number of keys. */
 import { type EtcdClient, services } from "@etcd-ts/client";
-import {
-  actionOf,
-  batchChanges,
-  type ChangeBatch,
-  hasPrefix,
-  type ImportPolicy,
-  type KeyChange,
-  type KeyFile,
-  planImport,
-} from "@etcd-ts/data";
+import { actionOf, batchChanges, type ChangeBatch, type ImportPolicy, type KeyChange, planImport } from "@etcd-ts/data";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
@@ -17,12 +8,11 @@ import type { Session } from "../session.ts";
 import { changeJson, changeLines, skipJson, skipLine } from "./change-view.ts";
 import { countedKeys } from "./data-command.ts";
 import { GuardedWriter, type WriteOutcome } from "./guarded-writer.ts";
+import type { ImportScope } from "./import-scope.ts";
 
-interface ImportParts {
+interface ImportParts extends Pick<ImportScope, "keyCount" | "largest"> {
   readonly client: EtcdClient;
   readonly policy: ImportPolicy;
-  readonly prefix: Uint8Array;
-  readonly file: KeyFile | undefined;
 }
 
 /** Maximum number of batches that are written concurrently while later ones are planned. Batches have no keys in common. */
@@ -45,6 +35,8 @@ export class ImportRun {
   /** Map from a lease ID in the source to the ID of the lease that was granted in its place. */
   readonly #grantedLeases = new Map<bigint, bigint>();
   #batchCount = 0;
+  /** The reason to stop before the next write: a signal, or a failure of standard output. */
+  #interruption: ExitError | undefined;
 
   constructor(session: Session, parts: ImportParts) {
     this.#session = session;
@@ -61,20 +53,29 @@ export class ImportRun {
 
   /** Writes the keys that differ between the cluster and the source, and prints a summary. Throws on an error or a write conflict. */
   async apply(pairs: AsyncIterable<KeyChange>): Promise<void> {
+    const { shell, flags } = this.#session;
     const counts = this.#counts;
+
+    const stopListening = this.#isDryRun ? undefined : this.#listenForInterruptions();
     try {
       await this.#writeAll(batchChanges(this.#plan(pairs)));
     } catch (error) {
-      if (this.#writer.transactionCount === 0) throw error;
-
-      const { exitCode, message } = this.#session.failure(error);
-      const written = countedKeys(counts.create + counts.update + counts.delete);
-      throw new ExitError(exitCode, `${message}: the import stopped after ${written}; run it again to finish it`);
+      throw this.#stopped(error);
     } finally {
+      stopListening?.();
       this.#progress.clear();
     }
 
-    const { shell, flags } = this.#session;
+    // Only the report can fail now. Say on standard error what the import did.
+    const summarize = ({ exitCode, message }: ExitError) => {
+      if (message !== "") shell.err(`Error: ${message}: ${this.#summary()}\n`);
+      shell.end(exitCode);
+    };
+    if (!this.#isDryRun) shell.onOutputError?.(summarize);
+    if (this.#interruption !== undefined && this.#interruption.exitCode !== exitCodes.signaled) {
+      throw new ExitError(this.#interruption.exitCode, `${this.#interruption.message}: ${this.#summary()}`);
+    }
+
     shell.out(`${this.#summary()}\n`);
     if (counts.leased > 0 && !flags.isSet("leased")) {
       shell.err("Warning: leased keys were skipped; to write them, pass --leased=ttl or --leased=permanent\n");
@@ -82,12 +83,37 @@ export class ImportRun {
     if (counts.conflicts > 0) throw conflictError(`${countedKeys(counts.conflicts)} changed during the import`);
   }
 
+  /** Makes an interruption wait for the transactions in flight, so that the import can report what it wrote. */
+  #listenForInterruptions(): () => void {
+    const { shell } = this.#session;
+    const leaveSignals = shell.onInterrupt(() => {
+      this.#interruption ??= new ExitError(exitCodes.signaled, "interrupted");
+    });
+    const leaveOutput = shell.onOutputError?.(({ exitCode, message }) => {
+      this.#interruption ??= new ExitError(exitCode, message || "the output pipe was closed");
+    });
+
+    return () => {
+      leaveSignals();
+      leaveOutput?.();
+    };
+  }
+
+  /** Adds to an error how many keys were written before it. */
+  #stopped(error: unknown): unknown {
+    if (this.#writer.transactionCount === 0 && error !== this.#interruption) return error;
+
+    const { exitCode, message } = this.#session.failure(error);
+    const written = countedKeys(this.#counts.create + this.#counts.update + this.#counts.delete);
+    return new ExitError(exitCode, `${message}: the import stopped after ${written}; run it again to finish it`);
+  }
+
   async *#plan(pairs: AsyncIterable<KeyChange>): AsyncGenerator<KeyChange> {
-    const { policy, prefix, file } = this.#parts;
-    const total = prefix.length === 0 ? file?.keyCount : undefined;
+    const { policy, keyCount: total } = this.#parts;
     let done = 0;
 
     for await (const pair of pairs) {
+      if (this.#interruption !== undefined) throw this.#interruption;
       this.#progress.update({ done: ++done, total });
       const step = planImport(pair, policy);
       if (step.kind === "unchanged") this.#counts.unchanged++;
@@ -152,9 +178,8 @@ export class ImportRun {
 
   /** Throws if the file's largest value exceeds the request size limit, so that the import fails before any write, not halfway. */
   async #requireLargestFits(): Promise<void> {
-    const largest = this.#parts.file?.largest;
-    if (largest === undefined || !hasPrefix(largest.key, this.#parts.prefix)) return;
-    if (!(await this.#writer.isOversized(largest))) return;
+    const { largest } = this.#parts;
+    if (largest === undefined || !(await this.#writer.isOversized(largest))) return;
 
     const problem = `line ${largest.line}: the value of ${goQuote(largest.key)} has ${largest.value.length} bytes`;
     throw new ExitError(exitCodes.error, `${problem}, above the server's --max-request-bytes; nothing was imported`);

@@ -3,11 +3,10 @@ import { binaryText, bytesMember, compareBytes, hasPrefix } from "@etcd-ts/data"
 import type { Command } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { bytesOf, joinBytes, terminalText } from "../../text/index.ts";
-import { numberFlag, textFlag } from "../flag.ts";
+import { numberFlag, switchFlag, textFlag } from "../flag.ts";
 import type { Session } from "../session.ts";
 import { sourceOfFlags, warnIfNotExported, withSource } from "../sources/open-source.ts";
-import { firstPageKeys } from "../sources/read-keys.ts";
-import { isAfter, isOpenEnd, type KeyRange, prefixRange, type Source } from "../sources/source.ts";
+import { prefixRange, type ReadOptions, type Source } from "../sources/source.ts";
 import { fromFlags, sourceHelp } from "../sources/source-name.ts";
 import { countedKeys, dataCommand, prefixArgument } from "./data-command.ts";
 
@@ -26,11 +25,12 @@ interface LevelEntry {
 export const lsCommand: Command<Session> = dataCommand({
   use: "ls [options] [prefix]",
   short: "Lists one level of keys, with the number of keys in each folder",
-  long: `Lists the keys and folders directly below a prefix. The server counts the keys of a folder without sending them.
+  long: `Lists the keys and folders directly below a prefix. The server counts the keys of a large folder without sending them.
 If the prefix matches nothing but the folder of that name, that folder is listed.
 
 ${sourceHelp}`,
   flags: [
+    { ...switchFlag("recursive", "List all keys below the prefix, instead of one level"), short: "r" },
     textFlag("separator", "Text that ends the name of a folder", { preset: "/" }),
     numberFlag("rev", "Revision to list (default: the latest)"),
     ...fromFlags,
@@ -44,7 +44,8 @@ ${sourceHelp}`,
     const choice = { ...sourceOfFlags(session), readableKey: prefix, followsLatest: true };
     await withSource(session, choice, async (source) => {
       let isEmpty = true;
-      for await (const entry of listFolder(source, { prefix, separator })) {
+      const list = session.flags.isOn("recursive") ? listKeys : listFolder;
+      for await (const entry of list(source, { prefix, separator })) {
         isEmpty = false;
         session.shell.out(`${format(entry)}\n`);
       }
@@ -82,38 +83,35 @@ export async function* listFolder(source: Source, { prefix, separator }: Level):
   yield* entries;
 }
 
-async function* listLevel(source: Source, level: Level): AsyncGenerator<LevelEntry, undefined> {
-  let range: KeyRange | undefined = prefixRange(level.prefix);
-  while (range !== undefined) range = yield* listUntilLargeFolder(source, { ...level, range });
+async function* listKeys(source: Source, { prefix }: Level): AsyncGenerator<LevelEntry> {
+  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true })) yield { name: key };
 }
 
 /**
- * Yields entries up to and including the first large folder, whose key count is requested from `source`. Returns the range that
- * remains after that folder.
+ * Reads the names in one pass, because Go's etcd counts to the end of the range for each new read. If a whole page lies in one
+ * folder, that folder is counted by the server, and the rest of it is skipped.
  */
-async function* listUntilLargeFolder(
-  source: Source,
-  { prefix, separator, range }: Level & { readonly range: KeyRange },
-): AsyncGenerator<LevelEntry, KeyRange | undefined> {
+async function* listLevel(source: Source, { prefix, separator }: Level): AsyncGenerator<LevelEntry, undefined> {
   const separatorText = binaryText(separator);
   let folder: { name: Uint8Array; keyCount: number } | undefined;
 
-  for await (const { key } of source.read(range, { keysOnly: true })) {
+  const skip: ReadOptions["skip"] = async (pageStart) => {
+    if (folder === undefined || source.count === undefined || !hasPrefix(pageStart, folder.name)) return undefined;
+
+    const range = prefixRange(folder.name);
+    folder.keyCount = await source.count(range);
+    return { rangeEnd: range.rangeEnd, keyCount: folder.keyCount };
+  };
+
+  for await (const { key } of source.read(prefixRange(prefix), { keysOnly: true, skip })) {
     if (folder === undefined || !hasPrefix(key, folder.name)) {
       if (folder !== undefined) yield folder;
       const at = binaryText(key).indexOf(separatorText, prefix.length);
       folder = at < 0 ? undefined : { name: key.subarray(0, at + separator.length), keyCount: 0 };
     }
 
-    if (folder === undefined) {
-      yield { name: key };
-    } else if (++folder.keyCount === firstPageKeys && source.count !== undefined) {
-      const skipped = prefixRange(folder.name);
-      yield { name: folder.name, keyCount: await source.count(skipped) };
-
-      const next = skipped.rangeEnd;
-      return isOpenEnd(next) || isAfter(next, range) ? undefined : { ...range, key: next };
-    }
+    if (folder === undefined) yield { name: key };
+    else folder.keyCount++;
   }
 
   if (folder !== undefined) yield folder;

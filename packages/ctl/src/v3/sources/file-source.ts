@@ -1,15 +1,12 @@
 /** Implements `Source` for a text file of keys: an export, or one of the other import formats. */
-import { compareBytes, type KeyFile, type KeyFileFormat, openKeyFile } from "@etcd-ts/data";
+import { compareBytes, type KeyFile, type KeyFileOptions, openKeyFile } from "@etcd-ts/data";
 import type { DataFile } from "../../ports/index.ts";
 import { isAfter, type Source } from "./source.ts";
 
 const chunkBytes = 64 * 1024;
 
 /** Validates a whole file. Rejects with `KeyFileError`. The result can be read until the file is closed. */
-export function readKeyFile(
-  input: DataFile,
-  options: { name: string; format: KeyFileFormat | undefined },
-): Promise<KeyFile> {
+export function readKeyFile(input: DataFile, options: KeyFileOptions): Promise<KeyFile> {
   return openKeyFile(() => chunksOf(input), options);
 }
 

@@ -1,30 +1,46 @@
 /**
  * Reads keys from kine, which emulates the part of etcd's API that Kubernetes uses. Its ranges need an upper bound, and older
  * releases list only whole folders and reject `keysOnly`. Its keys have no version numbers, and the ID of a lease is its TTL.
+ * Keys arrive in the order of the database's collation, which on MySQL ignores case, so they are sorted in memory.
  * Source: pkg/server of k3s-io/kine 0.13 and 0.17.
  */
 import { compareBytes, type KeyRecord } from "@etcd-ts/data";
 import type { KeyValue } from "@etcd-ts/proto";
 import type { ReadPage } from "../../ports/index.ts";
 import { bytesOf, textOf } from "../../text/index.ts";
-import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source, successorOf } from "./source.ts";
+import { isInRange, isOpenEnd, type KeyRange, prefixRange, type Source } from "./source.ts";
 
 /** The number of keys per Range request. It is the page size that kube-apiserver's clients use. */
 const pageKeys = 500;
 const slash = 0x2f;
+const lastCharacter = "\u{10ffff}";
 
 /** Returns a `Source` that reads a kine server. It omits the keys that kine keeps for its own bookkeeping. */
 export function kineSource(readPage: ReadPage, revision: number): Source {
   return {
     revision,
     async *read(range) {
+      const readAtRevision: ReadPage = (request) => readWithinAscii(readPage, { ...request, revision });
+      const records: KeyRecord[] = [];
       for (const listed of listableRanges(range)) {
-        for await (const kv of readListed((request) => readPage({ ...request, revision }), listed)) {
-          if (isInRange(kv.key, range) && !isBookkeeping(kv)) yield recordOf(kv);
+        for await (const kv of readListed(readAtRevision, listed)) {
+          if (isInRange(kv.key, range) && !isBookkeeping(kv)) records.push(recordOf(kv));
         }
       }
+
+      yield* records.sort((left, right) => compareBytes(left.key, right.key));
     },
   };
+}
+
+/** Reads a page. MySQL has only ASCII keys, and refuses to compare them with another bound, so an open end is then replaced. */
+function readWithinAscii(readPage: ReadPage, request: Parameters<ReadPage>[0]): ReturnType<ReadPage> {
+  return readPage(request).catch((error: Error) => {
+    // Kine passes on the database's message without a code.
+    const isOpenEnded = request.rangeEnd !== undefined && textOf(request.rangeEnd) === lastCharacter;
+    if (!isOpenEnded || !/collation/i.test(error.message)) throw error;
+    return readPage({ ...request, rangeEnd: bytesOf("\u007f") });
+  });
 }
 
 /** Returns ranges that every kine release can list, and that together cover `range`. */
@@ -35,7 +51,7 @@ function listableRanges({ key, rangeEnd }: KeyRange): KeyRange[] {
 
   // The bounds are valid UTF-8, which SQL databases require. Older kine releases find keys only in the second of these ranges.
   const between = (from: string, to: string) => ({ key: bytesOf(from), rangeEnd: bytesOf(to) });
-  return [between("\u0001", "/"), between("/", "0"), between("0", "\u{10ffff}")];
+  return [between("\u0001", "/"), between("/", "0"), between("0", lastCharacter)];
 }
 
 /**
@@ -53,8 +69,9 @@ async function* readListed(readPage: ReadPage, range: KeyRange): AsyncGenerator<
     count += kvs.length;
     if (!page.more) break;
 
+    // Begin with the last key again, because a collation may have other keys between it and its successor in byte order.
     const last = kvs.at(-1)!;
-    page = await readPage({ ...range, key: successorOf(last.key), limit: pageKeys });
+    page = await readPage({ ...range, key: last.key, limit: pageKeys });
     kvs = page.kvs.filter(({ modRevision }) => modRevision !== last.modRevision);
   }
 

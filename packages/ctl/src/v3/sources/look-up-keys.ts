@@ -1,12 +1,18 @@
 /** Finds given keys in a source. If the source has an index, it reads few of the keys between them, and needs no permission for those. */
-import { type KeyChange, type KeyRecord, pairKeys } from "@etcd-ts/data";
+import {
+  compareBytes,
+  type KeyChange,
+  type KeyRecord,
+  type KeySpan,
+  pairKeys,
+  readAround,
+  type SpanReader,
+} from "@etcd-ts/data";
 import { isDenied } from "./cluster-source.ts";
 import { groupsOf } from "./record-groups.ts";
 import { prefixRange, type Source, successorOf } from "./source.ts";
 
 const groupKeysMax = 1_024;
-/** Maximum ratio of existing keys to wanted keys for which a range is read in full. A range with a higher ratio is bisected instead. */
-const readRatioMax = 4;
 
 /** Yields a `KeyChange` for each of the sorted `targets`. Its `current` is the source's record for the same key, if there is one. */
 export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyRecord>): AsyncGenerator<KeyChange> {
@@ -15,30 +21,27 @@ export async function* lookUpKeys(source: Source, targets: AsyncIterable<KeyReco
     return;
   }
 
+  const reader = spanReader(source);
   for await (const group of groupsOf(targets, groupKeysMax)) {
-    for await (const pair of pairKeys(readAround(source, group), group)) if (pair.target) yield pair;
+    for await (const pair of pairKeys(readAround(reader, group), group)) if (pair.target) yield pair;
   }
 }
 
-/**
- * Reads the range from the first to the last key of `group`. If that range has too many other keys, or permission to read it is
- * denied, splits the group in half and reads each half separately.
- */
-async function* readAround(source: Source, group: readonly KeyRecord[]): AsyncGenerator<KeyRecord> {
-  const { key } = group[0]!;
-  if (group.length === 1) return yield* source.read({ key, rangeEnd: new Uint8Array() });
-
-  const span = { key, rangeEnd: successorOf(group.at(-1)!.key) };
-  const count = await source.count?.(span).catch((error: unknown) => {
-    if (isDenied(error)) return undefined;
-    throw error;
+function spanReader(source: Source): SpanReader {
+  // A single key is requested without a range end, so that a permission for just that key covers it.
+  const rangeOf = ({ first, last }: KeySpan) => ({
+    key: first,
+    rangeEnd: compareBytes(first, last) === 0 ? new Uint8Array() : successorOf(last),
   });
-  if (count === 0) return;
-  if (count !== undefined && count <= readRatioMax * group.length) return yield* source.read(span);
 
-  const half = Math.ceil(group.length / 2);
-  yield* readAround(source, group.slice(0, half));
-  yield* readAround(source, group.slice(half));
+  return {
+    read: (span) => source.read(rangeOf(span)),
+    count: async (span) =>
+      source.count?.(rangeOf(span)).catch((error: unknown) => {
+        if (isDenied(error)) return undefined;
+        throw error;
+      }),
+  };
 }
 
 /** Returns the first key that a source has with a prefix, or undefined if there is none. */

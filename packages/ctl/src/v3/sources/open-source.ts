@@ -1,5 +1,6 @@
 /** Opens a source of keys (a cluster, a backup or a file) by its name. */
 import { hasPrefix, keyFileFormats } from "@etcd-ts/data";
+import type { FlagValues } from "../../cli/index.ts";
 import { type ArchiveReading, ExitError, exitCodes, type InputFile } from "../../ports/index.ts";
 import { fileErrorText, terminalText } from "../../text/index.ts";
 import { ProgressLine } from "../progress-line.ts";
@@ -68,7 +69,7 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
     onProgress: (state) => progress.update(state),
     warn(message) {
       progress.clear();
-      shell.err(`Warning: ${message}\n`);
+      shell.err(`Warning: ${withOwnAdvice(message, flags)}\n`);
     },
   };
 
@@ -81,7 +82,22 @@ function withBackup<Result>({ shell, flags }: Session, choice: SourceChoice, use
       ttlOf: async (lease) => point?.ttlOf(lease),
     });
   });
-  return result.finally(() => progress.clear());
+  return result
+    .catch((error: unknown) => {
+      if (error instanceof Error) error.message = withOwnAdvice(error.message, flags);
+      throw error;
+    })
+    .finally(() => progress.clear());
+}
+
+/** Rewrites advice about a backup that names flags of `etcdutl snapshot restore`, which this command lacks. */
+function withOwnAdvice(message: string, flags: FlagValues): string {
+  const advice = message.includes("--to-index")
+    ? `${message} (only "etcdutl snapshot" commands have --to-index)`
+    : message;
+  if (flags.flag("to-revision") !== undefined) return advice;
+
+  return advice.replace(/--to-revision(?: (\d+))?/g, (_, revision = "REVISION") => `@${revision} after the URL`);
 }
 
 async function withFile<Result>(session: Session, name: SourceName, use: Use<Result>): Promise<Result> {
@@ -136,7 +152,7 @@ async function openFile(
     throw new ExitError(exitCodes.badArgs, `--format must be one of ${keyFileFormats.join(", ")}`);
   }
 
-  const file = await readKeyFile(input, { name: location, format });
+  const file = await readKeyFile(input, { name: location, format, isNested: flags.isOn("nested") });
   warnings.push(...file.warnings);
 
   const source = fileSource(file);

@@ -40,8 +40,8 @@ function fakeEtcd(keys: readonly Uint8Array[], value = largeValue) {
 
   const source: Source = {
     revision: 1,
-    read: (range) => readKeys(readPage, range),
-    count: async (range) => find(range).length,
+    read: (range, options) => readKeys(readPage, { ...range, ...options }),
+    count: async (range) => (await readPage({ ...range, limit: 0 })).count!,
   };
   return { source, find, work };
 }
@@ -113,4 +113,58 @@ test("kineSource() adds a version and a TTL to each key, omits kine's health key
 
   const lossy = kineSource(async (request) => ({ ...(await readPage(request)), more: false }), 2_000);
   await assert.rejects(collect(lossy.read(everything)), /kine counted 1102 keys, but listed only 500/);
+});
+
+test("listFolder() counts the keys of any tree correctly, whichever folders it skips", async () => {
+  const name = fc.array(fc.constantFrom(0x2f, 0x30, 0xff), { minLength: 1, maxLength: 7 });
+  const names = fc.uniqueArray(name, { minLength: 60, maxLength: 200, selector: String });
+
+  const property = fc.asyncProperty(names, fc.constantFrom(0x2f, 0xff), fc.boolean(), async (keys, end, isLarge) => {
+    const sorted = keys.map((key) => Uint8Array.from(key)).sort(compareBytes);
+    const expected = new Map<string, number | undefined>();
+    for (const key of sorted) {
+      const folder = key.subarray(0, key.indexOf(end) + 1).join();
+      expected.set(folder || key.join(), folder ? (expected.get(folder) ?? 0) + 1 : undefined);
+    }
+    fc.pre(expected.size > 1);
+
+    const { source } = fakeEtcd(sorted, isLarge ? largeValue : new Uint8Array());
+    const entries = await collect(listFolder(source, { prefix: new Uint8Array(), separator: Uint8Array.of(end) }));
+    assert.deepEqual(
+      entries.map((entry) => [entry.name.join(), entry.keyCount]),
+      [...expected],
+    );
+  });
+  await fc.assert(property);
+});
+
+test("listFolder() does not make the server count the remaining keys for each of many small folders", async () => {
+  const names = numbered(500).flatMap((folder) => numbered(20).map((name) => `/${folder}/${name}`));
+  const { source, work } = fakeEtcd(names.map(bytesOf), new Uint8Array());
+
+  const entries = await collect(listFolder(source, { prefix: bytesOf("/"), separator: bytesOf("/") }));
+  assert.deepEqual([entries.length, entries.every(({ keyCount }) => keyCount === 20)], [500, true]);
+  assert.ok(work.counted < 100_000, `${work.counted} keys were counted; a request per folder counts 2,500,000`);
+});
+
+test("kineSource() reads every key in byte order from MySQL, which ignores case and has only ASCII keys", async () => {
+  const names = numbered(1_200).map((name, at) => `/r/${["Admin", "admin-", "view_", "views"][at % 4]}${name}`);
+  const weight = (bytes: Uint8Array) => textOf(bytes).toUpperCase();
+  const kvs = names
+    .map((name, at) => KeyValue.create({ key: bytesOf(name), modRevision: at + 1 }))
+    .sort((left, right) => (weight(left.key) < weight(right.key) ? -1 : 1));
+
+  const readPage: ReadPage = async ({ key, rangeEnd, limit }) => {
+    if (rangeEnd!.some((byte) => byte > 0x7f)) throw new Error("Error 1267 (HY000): Illegal mix of collations");
+    return pageOf(
+      kvs.filter((kv) => weight(kv.key) >= weight(key!) && weight(kv.key) < weight(rangeEnd!)),
+      limit,
+    );
+  };
+
+  const records = await collect(kineSource(readPage, 2_000).read(everything));
+  assert.deepEqual(
+    records.map(({ key }) => textOf(key)),
+    names.sort(),
+  );
 });

@@ -3,13 +3,15 @@ import { EtcdError } from "@etcd-ts/client";
 import type { KeyValue, RangeRequest } from "@etcd-ts/proto";
 import type { ReadPage } from "../../ports/index.ts";
 import { prefixEnd } from "../../text/index.ts";
-import { isAfter, isOpenEnd, type KeyRange, successorOf } from "./source.ts";
+import { isAfter, isOpenEnd, type KeyRange, type ReadOptions, successorOf } from "./source.ts";
 
 /** The number of keys in the first page. It is small, because the size of the values is not known yet. */
-export const firstPageKeys = 16;
+const firstPageKeys = 16;
 const pageKeysMax = 4_096;
 const pageBytesTarget = 4 * 1024 * 1024;
 const windowPagesMax = 8;
+/** The number of skipped keys that is worth a request of its own. After a shorter skip, pages keep growing. */
+const skippedKeysMin = 512;
 
 /**
  * A subrange of keys to which Range requests are limited. It ends after all keys that have the same first `prefixLength` bytes as
@@ -29,7 +31,7 @@ interface Window {
  */
 export async function* readKeys(
   readPage: ReadPage,
-  range: KeyRange & Partial<Pick<RangeRequest, "revision" | "keysOnly">>,
+  { skip, ...range }: KeyRange & Partial<ReadOptions & Pick<RangeRequest, "revision">>,
 ): AsyncGenerator<KeyValue, undefined> {
   const windows: Window[] = [{ rangeEnd: range.rangeEnd, prefixLength: 0 }];
   let { key } = range;
@@ -60,6 +62,14 @@ export async function* readKeys(
 
     const inner = (page.count ?? 0) > windowPagesMax * fullLimit ? narrowed(window, last.key) : undefined;
     if (inner !== undefined) windows.push(inner);
+
+    const skipped = await skip?.(page.kvs[0]!.key);
+    if (skipped === undefined) continue;
+    if (isOpenEnd(skipped.rangeEnd)) return;
+
+    key = skipped.rangeEnd;
+    if (skipped.keyCount >= skippedKeysMin) limit = firstPageKeys;
+    while (windows.length > 0 && isAfter(key, { key, rangeEnd: windows.at(-1)!.rangeEnd })) windows.pop();
   }
 }
 

@@ -3,11 +3,11 @@ import { keyFileFormats } from "@etcd-ts/data";
 import type { Flag } from "../../cli/index.ts";
 import { ExitError, exitCodes } from "../../ports/index.ts";
 import { goQuote, parseTime } from "../../text/index.ts";
-import { textFlag } from "../flag.ts";
+import { switchFlag, textFlag } from "../flag.ts";
 
 /** The paragraph about sources in the help of a command. */
 export const sourceHelp = `A source is one of:
-  PATH                                   a snapshot, an export or another file that "import" reads; - is standard input
+  PATH                                   a snapshot, an export or another file that "import" reads, also zipped; - is standard input
   file:///DIR, s3://BUCKET/PREFIX        a continuous backup; append @REVISION or @2026-01-31T09:30:00Z for an earlier point
   @REVISION, @now                        this cluster
   http://HOST:PORT, https://HOST:PORT    another cluster, with the same credentials; @REVISION may follow`;
@@ -19,6 +19,7 @@ export const sourceFlags: readonly Flag[] = [
   textFlag("format", `Format of a text file: ${keyFileFormats.join(", ")} (default: detected)`, {
     choices: keyFileFormats,
   }),
+  switchFlag("nested", "Read the nested maps and lists of a JSON or YAML file as paths, joined with /"),
 ];
 
 /** The flags of a command that reads the cluster unless it is given another source. */

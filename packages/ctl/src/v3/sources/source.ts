@@ -8,14 +8,31 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
+/** The choices for reading a range. A source may ignore them. */
+export interface ReadOptions {
+  /** Whether the values may be omitted. */
+  readonly keysOnly: boolean;
+  /**
+   * Called between two pages, with the first key of the page that was just read. It may name a range that begins at or before the
+   * last key read, and whose remaining keys are not wanted.
+   */
+  readonly skip?: (pageStart: Uint8Array) => Promise<SkippedRange | undefined>;
+}
+
+/** The end of a range that a reader skips, and the number of keys in that range. */
+export interface SkippedRange {
+  readonly rangeEnd: Uint8Array;
+  readonly keyCount: number;
+}
+
 /** An open source, which can be read any number of times. */
 export interface Source {
   /** The revision at which the source is read; 0 if the source has no revisions. */
   readonly revision: number;
   /** The parsed file, if the source is a text file. Such a file may hold only some of a cluster's keys. */
   readonly file?: KeyFile;
-  /** Yields the keys of a range in key order. With `keysOnly`, it may omit the values. */
-  read(range: KeyRange, options?: { readonly keysOnly: boolean }): AsyncIterable<KeyRecord>;
+  /** Yields the keys of a range in key order. */
+  read(range: KeyRange, options?: ReadOptions): AsyncIterable<KeyRecord>;
   /** Counts the keys of a range. Present only on a source with an index, which can start a read at any key cheaply. */
   count?(range: KeyRange): Promise<number>;
   /** Returns the granted TTL of a lease. A source that lacks this method sets `ttl` in its records instead. */

@@ -1,0 +1,2 @@
+export { spool } from "./spool.ts";
+export { unzipped } from "./unzip.ts";
