@@ -41,6 +41,8 @@ export interface ListedTimeline {
   /** The time up to which the timeline is known to contain every change. */
   readonly completeAtMs: number;
   readonly reason: string | undefined;
+  /** The member that wrote the last heartbeat, as `host:/data/dir`. */
+  readonly uploader?: string | undefined;
   readonly keyId: string | undefined;
   readonly ranges: readonly {
     readonly checkpoint: ArchivePoint;

@@ -47,7 +47,8 @@ const listCommand: Command<UtlSession> = {
   },
 };
 
-function linesOf({ timeline, parent, standing, ranges, reason, keyId, completeAtMs }: ListedTimeline): string[] {
+function linesOf(listed: ListedTimeline): string[] {
+  const { timeline, parent, standing, ranges, reason, keyId, completeAtMs, uploader } = listed;
   const origin = parent === undefined ? "" : `, branched from ${parent.timeline} at revision ${parent.revision}`;
   const lines = ranges.flatMap(({ checkpoint, end, segmentCount, endsInGap }) => [
     `  snapshot at ${describePoint(checkpoint)}, ${segmentCount} segment${segmentCount === 1 ? "" : "s"} up to ${describePoint(end)}\n`,
@@ -57,16 +58,18 @@ function linesOf({ timeline, parent, standing, ranges, reason, keyId, completeAt
     `timeline ${timeline} (${standing})${origin}\n`,
     ...(lines.length > 0 ? lines : ["  no snapshot\n"]),
     `  complete until ${new Date(completeAtMs).toISOString()}${reason === undefined ? "" : `, origin: ${reason}`}${keyId === undefined ? "" : `, key ${keyId}`}\n`,
+    ...(uploader === undefined ? [] : [`  last uploaded from ${uploader}\n`]),
   ];
 }
 
-function jsonOf({ timeline, parent, standing, ranges, reason, keyId, completeAtMs }: ListedTimeline) {
+function jsonOf({ timeline, parent, standing, ranges, reason, keyId, completeAtMs, uploader }: ListedTimeline) {
   return {
     timeline,
     default: standing === "default",
     standing,
     reason,
     keyId,
+    uploader,
     completeUntil: new Date(completeAtMs).toISOString(),
     parent: parent && { timeline: parent.timeline, revision: parent.revision },
     ranges: ranges.map(({ checkpoint, end, segmentCount, endsInGap }) => {

@@ -31,6 +31,7 @@ export { TcpGateway, type TcpGatewayOptions } from "./net/tcp-gateway.ts";
 export { handleDaemonSignals } from "./os/daemon-signals.ts";
 export { watchDescriptors } from "./os/descriptor-watch.ts";
 export { tryLockDescriptor } from "./os/file-lock.ts";
+export { hostPathOf } from "./os/host-path.ts";
 export { releaseMemoryByLoad, releaseMemoryWhenIdle } from "./os/memory-release.ts";
 export { retainNativeLibraries } from "./os/native-libraries.ts";
 export { NodeClock } from "./os/node-clock.ts";

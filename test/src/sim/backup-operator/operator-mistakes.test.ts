@@ -106,6 +106,50 @@ test("when a clone of production uploads to the same archive, production, the cl
     assert.match(statusOf(site).error!, /more than one history/, "a new key decides nothing");
 });
 
+test("if a clone boots before production, a restore warns and a promotion needs --force, until an operator has chosen", async () => {
+  const { world, production, idle, write, act, standings } = await fixture();
+  const { replica } = (await act("add a replica")).members[0]!;
+  await world.finish(production.stop(production.hosts[0]!));
+  const clone = await act("clone");
+  await write(clone);
+  production.start();
+  await idle(30);
+  await write();
+  assert.deepEqual(await standings(), ["default", "side branch"]);
+
+  const warnings = async () => {
+    (await world.archive.restore()).close();
+    return world.archive.warnings.splice(0).join();
+  };
+  const diverged = /diverged.* from clone\d\/m1, .* from production\d\/m1, /;
+  assert.match(await warnings(), diverged);
+  await assert.rejects(world.finish(replica.promote(nobody, { force: false, bumpRevision: 0 })), diverged);
+
+  clone.hosts[0]!.keys = ["key1"];
+  world.archive.keys = ["key1", "key0"];
+  await idle(30);
+  assert.match(await warnings(), diverged, "a new key decides nothing");
+
+  for (const site of [clone, production]) {
+    world.production = site;
+    await act("set the default");
+    assert.equal(await warnings(), "");
+    assert.ok(readingOf((await world.archive.restore()).state).value.startsWith(site.name));
+  }
+});
+
+test("an empty cluster beside a lost cluster's backup advises a restore, and a cluster restored from a file does not", async () => {
+  const { world, production, write, act } = await fixture();
+  const lost = statusOf(production).timeline;
+  const empty = await act("wipe and bootstrap");
+  await write(empty);
+  assert.match(statusOf(empty).error!, new RegExp(`snapshot restore '\\S+' --timeline ${lost} --backup-key-file`));
+  assert.doesNotMatch(statusOf(empty).error!, /set-default '/);
+
+  assert.match(statusOf(await act("restore from a file")).error!, /set-default '/);
+  assert.equal((await world.archive.timelines()).length, 3);
+});
+
 test("a leader without the backup key reports that it is missing, and another member takes over the backup", async () => {
   const { world, production, idle, write } = await fixture(3);
   const at = production.hosts.findIndex(({ process }) => process!.member!.isLeader);

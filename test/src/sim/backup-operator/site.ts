@@ -137,7 +137,7 @@ export class Site {
         log,
         openNetwork: (self: PeerIdentity) => logHandlerErrors(this.#network.join(self), log),
         peerClient: this.#network.client,
-        backup: { store: connect(), intervalMs, ...this.schedule },
+        backup: { store: connect(), intervalMs, uploader: `${this.name}/${host.name}`, ...this.schedule },
         replicaSource: this.isReplica ? { open: async () => connect(), timeline: undefined } : undefined,
       };
 

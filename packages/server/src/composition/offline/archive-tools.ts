@@ -11,20 +11,20 @@ import {
   withScratchDirectory,
 } from "../../adapters/index.ts";
 import {
+  type ArchivedHistory,
   type ArchivePoint,
   type ArchiveTarget,
   chooseTimeline,
-  doubtsAbout,
+  historyOf,
   isPruned,
   listTimelines,
   locateTarget,
   type RestorableRange,
   type RestorePlan,
   restorableRanges,
-  standingOf,
   type TimelineOverview,
-  type TimelineParent,
-  type TimelineStanding,
+  warningsAbout,
+  warningsAboutDefault,
 } from "../../features/backup/archive/index.ts";
 import {
   detachFromCluster,
@@ -59,16 +59,9 @@ export interface RestoredPoint extends ArchivePoint {
 }
 
 /** A timeline in the listing of an archive. */
-export interface ListedTimeline {
-  readonly timeline: string;
-  readonly parent: TimelineParent | undefined;
+export interface ListedTimeline extends ArchivedHistory {
   /** Whether a restore uses this timeline when `--timeline` is not given. */
   readonly isDefault: boolean;
-  readonly standing: TimelineStanding;
-  readonly completeAtMs: number;
-  /** Why the timeline began, and the ID of its newest encryption key, if its heartbeats record them. */
-  readonly reason: string | undefined;
-  readonly keyId: string | undefined;
   readonly ranges: readonly RestorableRange[];
 }
 
@@ -83,18 +76,8 @@ export function listArchive(source: ArchiveSource): Promise<ListedTimeline[]> {
       if (source.keyFile !== undefined && newest !== undefined && one === all.at(-1))
         await one.timeline.manifest(newest);
 
-      const { timeline, parent, completeAtMs, heartbeat } = one;
-      const standing = standingOf(one, all);
-      const origin = { reason: heartbeat?.header.reason, keyId: heartbeat?.keyId || undefined };
-      listed.push({
-        timeline: timeline.path,
-        parent,
-        isDefault: standing === "default",
-        standing,
-        completeAtMs,
-        ...origin,
-        ranges: await rangesOf(one),
-      });
+      const history = historyOf(one, all);
+      listed.push({ ...history, isDefault: history.standing === "default", ranges: await rangesOf(one) });
     }
 
     return listed;
@@ -114,7 +97,12 @@ export function verifyArchive(source: ArchiveSource): Promise<Verified> {
   return withArchive(source, async (store) => {
     const all = await listTimelines(store);
     const overview = chooseTimeline(all, source.timeline);
-    for (const doubt of doubtsAbout(overview, { all, isDefault: source.timeline === undefined })) source.warn?.(doubt);
+    const warnings = [
+      ...(source.timeline === undefined ? warningsAboutDefault(overview, all) : []),
+      ...(await warningsAbout({ chosen: overview, all }, overview.checkpoints[0] ?? overview.end)),
+    ];
+    for (const warning of warnings) source.warn?.(warning);
+
     return await verifyTimeline({ ...partsOf(source), withStore: (use) => withScratchStore(source, use) }, overview);
   });
 }
@@ -194,8 +182,8 @@ export function exportArchive(
   });
 }
 
-function restoredPoint(point: ArchivePoint, { timeline, end }: RestorePlan): RestoredPoint {
-  return { ...point, timeline: timeline.path, isAtEnd: point.index >= end.index };
+function restoredPoint(point: ArchivePoint, { timeline, chosen }: RestorePlan): RestoredPoint {
+  return { ...point, timeline: timeline.path, isAtEnd: point.index >= chosen.end.index };
 }
 
 /** Opens an archive, and closes it when `use` has finished. */

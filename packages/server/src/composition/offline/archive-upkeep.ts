@@ -5,11 +5,11 @@ import {
   chooseTimeline,
   deleteTimeline,
   listTimelines,
+  makeDefault,
   obsoleteTimelines,
-  setDefaultTimeline,
-  standingOf,
 } from "../../features/backup/archive/index.ts";
-import { withArchive } from "./archive-tools.ts";
+import { required } from "../../lib/assert.ts";
+import { type ArchiveSource, withArchive } from "./archive-tools.ts";
 
 /** A timeline that is, or would be, deleted. */
 export interface PrunedTimeline {
@@ -17,16 +17,24 @@ export interface PrunedTimeline {
   readonly completeAtMs: number;
 }
 
-/** Makes a timeline the default for restores and replicas, and returns its path. */
-export function setArchiveDefault(source: ArchiveAccess & { readonly timeline?: string | undefined }): Promise<string> {
+/** Makes a timeline the default for restores and replicas, and returns its path. Warns of each other history that reaches further. */
+export function setArchiveDefault(source: ArchiveSource): Promise<string> {
   return withArchive(source, async (store) => {
-    const all = await listTimelines(store);
-    const chosen = chooseTimeline(all, source.timeline);
-    const { path } = chosen.timeline;
-    await setDefaultTimeline(chosen, all);
-    const after = await listTimelines(store);
-    if (standingOf(chooseTimeline(after, path), after) === "default") return path;
-    throw new ArchiveError("a running cluster wrote to the archive at the same moment: run the command again");
+    const histories = await makeDefault(store, source.timeline);
+    const chosen = required(
+      histories.find(({ standing }) => standing === "default"),
+      "makeDefault leaves a default",
+    );
+
+    // A branch of the chosen timeline usually has a bumped revision, which says nothing about its data.
+    const unrelated = histories.filter(({ parent }) => parent?.timeline !== chosen.timeline);
+    for (const { timeline, end } of unrelated.filter((one) => one.end.revision > chosen.end.revision)) {
+      source.warn?.(
+        `timeline ${timeline} reaches revision ${end.revision}, and the default only ${chosen.end.revision}. ` +
+          '"etcdutl snapshot prune" will delete it; until then, set-default can choose it again',
+      );
+    }
+    return chosen.timeline;
   });
 }
 

@@ -7,16 +7,11 @@
 import { ObjectStoreError } from "../../ports/index.ts";
 import {
   ArchiveDivergenceError,
+  assessPoint,
   type CheckpointInfo,
   checkParts,
-  compareWithSegments,
-  findConflict,
-  intactSegmentsOf,
   isArchiveDamage,
-  type Overlap,
-  overlapsOf,
   partName,
-  type SegmentInfo,
 } from "./archive/index.ts";
 import type { ArchiveProgress } from "./archive-progress.ts";
 import type { BackupContext } from "./backup-context.ts";
@@ -33,10 +28,12 @@ const firstPauseFraction = 1 / 27;
 interface Base {
   readonly checkpoint: CheckpointInfo;
   partCount: number;
+  /** The fingerprint of the last entry; empty if it is unknown. */
+  fingerprint: string;
   /** The position of the next object to download. */
   next: number;
   damage: string | undefined;
-  /** The names of the objects, and of the pairs of segments, that were found not to affect a restore from the checkpoint. */
+  /** The comparisons that found no difference: those of `assessPoint`, and that of the checkpoint with this member's log. */
   readonly compared: Set<string>;
 }
 
@@ -58,7 +55,7 @@ export class ChainCheck {
     this.#writer = writer;
   }
 
-  /** The last index at which the timeline may have another history's entry, so that a checkpoint would be disputed; -1 without a split. */
+  /** The last index at which the timeline may have another history's entry, so that a checkpoint would be in doubt; -1 without a split. */
   get splitIndex(): number {
     return this.#splitIndex;
   }
@@ -95,12 +92,12 @@ export class ChainCheck {
 
     const isNew = checkpoint.name !== this.#base?.checkpoint.name;
     const base: Base = isNew
-      ? { checkpoint, partCount: 0, next: 0, damage: undefined, compared: new Set() }
+      ? { checkpoint, partCount: 0, fingerprint: "", next: 0, damage: undefined, compared: new Set() }
       : this.#base!;
     try {
       if (isNew || nowMs >= this.#listAtMs) {
         await this.#checkCheckpoint(base);
-        await this.#checkOverlaps(base);
+        await this.#checkNewestPoint(base);
         this.#scheduleListing(nowMs, (3 + progress.chain.length / namesPerList) * intervalsPerList);
       } else if (base.damage === undefined && nowMs >= this.#downloadAtMs) {
         const { length } = await progress.timeline.store.get(this.#nameAt(base, base.next));
@@ -137,7 +134,7 @@ export class ChainCheck {
    * oldest manifest, to detect that an old encryption key which is still needed has been removed.
    */
   async #checkCheckpoint(base: Base): Promise<void> {
-    const { timeline, checkpoints, listed } = this.#progress;
+    const { timeline, checkpoints } = this.#progress;
     const { name, index } = base.checkpoint;
     await timeline.manifest(checkpoints[0]!).catch((error: unknown) => {
       if (!isArchiveDamage(error) || (error instanceof ObjectStoreError && error.failure === "wrongKey")) throw error;
@@ -146,37 +143,26 @@ export class ChainCheck {
     const { partCount, fingerprint = "" } = await timeline.manifest(base.checkpoint);
     await checkParts(timeline.store, { name, partCount });
     base.partCount = partCount;
+    base.fingerprint = fingerprint;
 
     if (!base.compared.has(name) && (await this.#writer.contradicts({ index, fingerprint })))
       throw new ArchiveDivergenceError(`object ${name} belongs to another history than this cluster's`);
     base.compared.add(name);
-
-    const segments = listed.filter((one) => one.firstIndex <= index + 1 && !base.compared.has(one.name));
-    const entry = { owner: `object ${name}`, index, fingerprint };
-    const { contradiction } = await compareWithSegments({ timeline, segments }, entry);
-    if (contradiction !== undefined) throw new ArchiveDivergenceError(contradiction);
-    for (const segment of segments) base.compared.add(segment.name);
   }
 
-  /** Throws an `ArchiveDivergenceError` if segments of different histories make a restore from the checkpoint ambiguous. */
-  async #checkOverlaps({ checkpoint: { index: afterIndex }, compared }: Base): Promise<void> {
+  /** Throws an `ArchiveDivergenceError` if a restore of the newest point would be refused. */
+  async #checkNewestPoint({ checkpoint: { name, index }, fingerprint, compared }: Base): Promise<void> {
     const { timeline, listed } = this.#progress;
     // Damage after the checkpoint is reported, because the segment that replaces it in a restore may be of another history.
-    const read = (segment: SegmentInfo) =>
-      segment.index > afterIndex ? timeline.read(segment) : intactSegmentsOf(timeline)(segment);
+    const source = { timeline, segments: listed, agreed: compared, isStrict: true };
 
-    const unchecked = overlapsOf(listed).filter((overlap) => !compared.has(keyOf(overlap)));
-    const conflict = await findConflict(unchecked, { afterIndex }, read);
-    if (conflict !== undefined) throw new ArchiveDivergenceError(conflict.reason);
-    for (const overlap of unchecked) compared.add(keyOf(overlap));
+    const base = { owner: `object ${name}`, index, fingerprint };
+    const doubt = await assessPoint(source, { base, throughIndex: Number.POSITIVE_INFINITY });
+    if (doubt !== undefined) throw new ArchiveDivergenceError(doubt.reason);
   }
 
   #nameAt({ checkpoint, partCount }: Base, position: number): string {
     if (position < partCount) return partName(checkpoint.name, position);
     return this.#progress.chain[position - partCount] ?? checkpoint.name;
   }
-}
-
-function keyOf([left, right]: Overlap): string {
-  return `${left.name} ${right.name}`;
 }

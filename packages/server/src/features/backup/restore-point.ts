@@ -11,17 +11,16 @@ import {
   ArchiveError,
   type ArchivePoint,
   type ArchiveTarget,
+  assessPoint,
   type CheckpointInfo,
-  checkUndisputed,
   type Doubt,
   describePoint,
-  findDoubt,
-  findEarlierSplit,
   isArchiveDamage,
   isPruned,
-  listEvidence,
+  loadFirstUsable,
   locateTarget,
   type RestorePlan,
+  warningsAbout,
 } from "./archive/index.ts";
 import { backupFoldersPath } from "./mount-guard.ts";
 import { Replay, type ReplayParts } from "./replay.ts";
@@ -34,7 +33,7 @@ export type RestoreParts = Omit<ReplayParts, "timeline">;
 const attemptsMax = 10;
 
 /**
- * Loads the newest intact and undisputed checkpoint before the target, and replays the entries up to the target. The caller closes
+ * Loads the newest usable checkpoint before the target, and replays the entries up to the target. The caller closes
  * the result. If the target cannot be reached, it either warns, or throws an `ArchiveError` that names the faulty object and the
  * newest restorable point before that object. It also throws if the result may have the changes of the other side of a split.
  */
@@ -75,7 +74,7 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
   const loaded = await loadIntact(parts, plan);
   const { replay, checkpoint, damage } = loaded;
   try {
-    const earlierSplit = await findEarlierSplit(plan, checkpoint);
+    const warnings = await warningsAbout(plan, checkpoint);
 
     let error: Error | undefined;
     const shortfall = await advance(replay, plan, target).catch((thrown: unknown) => {
@@ -86,14 +85,15 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
 
     checkBeforeParting(plan, replay.point);
 
-    // List after the replay, so that the listing includes every segment that was replayed.
-    const evidence = await listEvidence(plan, checkpoint.index);
-    const range = { afterIndex: checkpoint.index, throughIndex: error === undefined ? replay.point.index : undefined };
-    const doubt = await findDoubt(evidence, range);
+    // Assess the point after the replay, so that the listing includes every segment that was replayed. The checkpoint has passed, and
+    // retention may have deleted its manifest since.
+    const base = { owner: `object ${checkpoint.name}`, index: checkpoint.index };
+    const throughIndex = error === undefined ? replay.point.index : Number.POSITIVE_INFINITY;
+    const doubt = await assessPoint(plan.chosen, { base, throughIndex });
     if (error !== undefined || doubt !== undefined) throw await refusal(plan, loaded, { error, doubt });
 
     if (damage !== undefined) parts.warn(`${damage.message}. An older snapshot was used instead`);
-    for (const warning of [...plan.warnings, shortfall, earlierSplit]) if (warning !== undefined) parts.warn(warning);
+    for (const warning of [...plan.warnings, ...warnings, shortfall]) if (warning !== undefined) parts.warn(warning);
     await replay.commit();
     return replay;
   } catch (error) {
@@ -133,7 +133,7 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
   }
 
   // Without two objects to compare, the histories may have parted anywhere after the checkpoint.
-  const safeIndex = crossed?.safeIndex ?? checkpoint.index;
+  const safeIndex = Math.max(crossed?.safeIndex ?? 0, checkpoint.index);
   // In a timeline that the wanted cluster has left, later snapshots are the other side's.
   const next = plan.parting === undefined ? await nextUnambiguous(plan, safeIndex) : undefined;
   const later =
@@ -149,28 +149,22 @@ async function refusal(plan: RestorePlan, loaded: Loaded, outcome: Outcome): Pro
 /** Returns the first checkpoint after `afterIndex` that the restore has not tried, and from which a replay can continue. */
 async function nextUnambiguous(plan: RestorePlan, afterIndex: number): Promise<CheckpointInfo | undefined> {
   const { timeline, checkpoints: tried } = plan;
-  const evidence = await listEvidence(plan, afterIndex);
+  const later = (await timeline.checkpoints()).filter(
+    ({ index, name }) => index > afterIndex && !tried.some((other) => other.name === name),
+  );
 
-  for (const checkpoint of await timeline.checkpoints()) {
-    const { index, name } = checkpoint;
-    if (index <= afterIndex || tried.some((other) => other.name === name)) continue;
-
-    try {
-      await checkUndisputed(checkpoint, evidence);
-    } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      continue;
-    }
-
-    const range = { afterIndex: index, throughIndex: index + 1 };
-    if ((await findDoubt(evidence, range)) === undefined) return checkpoint;
-  }
-  return undefined;
+  const { loaded } = await loadFirstUsable(plan.chosen, later, async (base) => {
+    const doubt = await assessPoint(plan.chosen, { base, throughIndex: base.index + 1 });
+    if (doubt !== undefined) throw new ArchiveDivergenceError(doubt.reason);
+    return base;
+  });
+  return loaded;
 }
 
 /** Replays up to the target. Returns a warning if the archive may lack some changes that precede the target. */
 async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget): Promise<string | undefined> {
-  const { timeline, end, throughIndex, completeAtMs, parting } = plan;
+  const { timeline, throughIndex, parting } = plan;
+  const { end, completeAtMs } = plan.chosen;
   const { toRevision = 0, toIndex = 0, toTimeMs = 0 } = target;
   // After a fork, the other side's entries can continue the last common revision.
   const limits = {
@@ -208,16 +202,9 @@ async function advance(replay: Replay, plan: RestorePlan, target: ArchiveTarget)
 }
 
 async function loadIntact(parts: ReplayParts, plan: RestorePlan): Promise<Loaded> {
-  let damage: Error | undefined;
-  for (const checkpoint of plan.checkpoints) {
-    try {
-      await checkUndisputed(checkpoint, plan);
-      return { replay: await Replay.load(parts, checkpoint), checkpoint, damage };
-    } catch (error) {
-      if (!isArchiveDamage(error)) throw error;
-      damage ??= error;
-    }
-  }
+  const load = async (checkpoint: CheckpointInfo) => ({ checkpoint, replay: await Replay.load(parts, checkpoint) });
+  const { loaded, damage } = await loadFirstUsable(plan.chosen, plan.checkpoints, load);
+  if (loaded !== undefined) return { ...loaded, damage };
 
   const isKey = damage instanceof ObjectStoreError && damage.failure === "wrongKey";
   throw new ArchiveError(

@@ -354,6 +354,7 @@ export class Uploader {
       header,
       beat: (previous?.beat ?? 0) + 1,
       incarnation: this.#incarnation,
+      uploader: options.uploader,
       applied: writer.lastApplied(),
       complete: previous?.complete ?? { index: 0, timeMs: 0 },
       keyId: this.keyId,

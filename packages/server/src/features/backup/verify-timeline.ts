@@ -9,17 +9,16 @@ import { type Backend, buckets } from "../../ports/index.ts";
 import { isFailure } from "../../state/mvcc/index.ts";
 import { updateCrc32c } from "../../storage/wal/index.ts";
 import {
+  ArchiveDivergenceError,
   ArchiveError,
   ArchiveGapError,
   type ArchivePoint,
+  assessPoint,
   type CheckpointInfo,
-  checkUndisputed,
   describePoint,
-  type Evidence,
-  findDoubt,
   isArchiveDamage,
   isPruned,
-  listEvidence,
+  type PointSource,
   type TimelineOverview,
 } from "./archive/index.ts";
 import { Replay } from "./replay.ts";
@@ -91,11 +90,11 @@ export async function verifyTimeline(parts: VerifyParts, overview: TimelineOverv
 /** Checks each checkpoint, oldest first. If retention has deleted a checkpoint meanwhile, returns only the results of later ones. */
 async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise<Checked[]> {
   const { timeline, checkpoints, end } = overview;
-  const evidence = await listEvidence(overview, checkpoints[0]?.index ?? 0);
+  const source = { ...overview, segments: await timeline.listSegments(0), agreed: new Set<string>() };
 
   const results: Checked[] = [];
   for (const [at, checkpoint] of checkpoints.entries()) {
-    const stretch = { evidence, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
+    const stretch = { source, checkpoint, next: checkpoints[at + 1], end, before: results.at(-1)?.reached };
     const result = await parts.withStore((backend) => check({ ...parts, backend }, stretch));
     const isIntact = result.faults.length === 0 && result.gap === undefined;
     if (isIntact || !(await isPruned(timeline, checkpoint))) results.push(result);
@@ -105,7 +104,7 @@ async function checkAll(parts: VerifyParts, overview: TimelineOverview): Promise
 }
 
 interface Stretch {
-  readonly evidence: Evidence;
+  readonly source: PointSource;
   readonly checkpoint: CheckpointInfo;
   readonly next: CheckpointInfo | undefined;
   readonly end: ArchivePoint;
@@ -114,20 +113,23 @@ interface Stretch {
 }
 
 async function check(parts: RestoreParts, stretch: Stretch): Promise<Checked> {
-  const { evidence, checkpoint, next, end, before } = stretch;
-  const { timeline } = evidence;
+  const { source, checkpoint, next, end, before } = stretch;
+  const { timeline } = source;
   const result: Checked = { checkpoint, faults: [], gap: undefined, isCompared: false, reached: undefined };
   let replay: Replay | undefined;
   try {
-    await checkUndisputed(checkpoint, evidence);
+    const doubt = await assessPoint(source, {
+      base: checkpoint,
+      throughIndex: next?.index ?? Number.POSITIVE_INFINITY,
+    });
+    if (doubt !== undefined && doubt.safeIndex < checkpoint.index) throw new ArchiveDivergenceError(doubt.reason);
+
     replay = await Replay.load({ ...parts, timeline }, checkpoint);
     if (before?.point.index === checkpoint.index) {
       result.isCompared = true;
       result.faults.push(...differences(checkpoint, { replayed: before.hashes, stored: await hashesOf(replay.state) }));
     }
 
-    const range = { afterIndex: checkpoint.index, throughIndex: next?.index };
-    const doubt = await findDoubt(evidence, range);
     if (doubt !== undefined) {
       const until = next === undefined ? "" : ` and before the snapshot at ${describePoint(next)}`;
       result.faults.push(`${doubt.reason}: nothing after index ${doubt.safeIndex}${until} can be restored`);
@@ -188,21 +190,14 @@ interface Faulty {
 }
 
 async function failure(parts: VerifyParts, { overview, faults, reached }: Faulty): Promise<ArchiveError> {
-  const { timeline, checkpoints, end } = overview;
+  const { checkpoints } = overview;
   // If the newest checkpoints are damaged, a restore starts from an older one and goes past them.
   const base = checkpoints.findLast(({ index }) => reached !== undefined && index < reached.point.index);
   let newest = reached?.point;
   if (base !== undefined && checkpoints.some(({ index }) => index === newest?.index)) {
-    const evidence = await listEvidence(overview, base.index);
-    const doubt = await findDoubt(evidence, { afterIndex: base.index });
-    await parts.withStore(async (backend) => {
-      const replay = await checkUndisputed(base, evidence)
-        .then(() => Replay.load({ ...parts, backend, timeline }, base))
-        .catch(() => undefined);
-      await replay?.advance({ toIndex: doubt?.safeIndex }, end.index).catch(() => {});
-      replay?.close();
-      if (replay !== undefined && replay.point.index > newest!.index) newest = replay.point;
-    });
+    const stretch = { source: overview, checkpoint: base, next: undefined, end: overview.end, before: undefined };
+    const past = (await parts.withStore((backend) => check({ ...parts, backend }, stretch))).reached?.point;
+    if (past !== undefined && past.index > newest!.index) newest = past;
   }
 
   const outlook =

@@ -13,15 +13,14 @@ import type { Clock, Logger, ObjectStore } from "../../ports/index.ts";
 import {
   ArchiveError,
   type CheckpointInfo,
-  checkUndisputed,
   chooseTimeline,
   type EntryRun,
-  findEarlierSplit,
   fingerprintOf,
   isArchiveDamage,
   listTimelines,
+  loadFirstUsable,
+  type PointSource,
   Timeline,
-  type TimelineHead,
 } from "../backup/archive/index.ts";
 import { PrimaryWatch } from "./primary-watch.ts";
 import type { ReplicaMachine } from "./replica-machine.ts";
@@ -56,8 +55,8 @@ const pollMsMax = 750;
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapTimeoutMs = 3_000;
-/** How long a split is reported after a promotion was requested, so that the member which serves that request sees it. */
-const splitReportMs = 5_000;
+/** How long a warning is reported after a promotion was requested, so that the member which serves that request sees it. */
+const warningReportMs = 5_000;
 
 /** Copies the primary's archive into the replica for one term of leadership, from `run` to `stop`. */
 export class ArchiveFollower {
@@ -68,10 +67,10 @@ export class ArchiveFollower {
   #checkedMs = Number.NEGATIVE_INFINITY;
   #primary: PrimaryWatch | undefined;
   #refreshCount = 0;
-  /** Whether a promotion was requested since the last search for a recent split. */
-  #needsSplitSearch = false;
-  /** The split that the last search has found, and the time until which it is reported. */
-  #split: { readonly reason: string; readonly untilMs: number } | undefined;
+  /** Whether a promotion was requested since the last search for warnings. */
+  #isPromotionRequested = false;
+  /** The warnings that the last search has found, and the time until which they are reported. */
+  #warning: { readonly text: string; readonly untilMs: number } | undefined;
   /** The time since which the entries after the replica's position have been unreadable. */
   #stuckSinceMs: number | undefined;
 
@@ -147,15 +146,15 @@ export class ArchiveFollower {
     const { clock, propose, machine } = this.#parts;
     if (machine.refreshCount !== this.#refreshCount) {
       primary.refresh();
-      this.#needsSplitSearch = true;
+      this.#isPromotionRequested = true;
     }
     this.#refreshCount = machine.refreshCount;
 
     const work = await primary.poll();
     if (work !== "none" || this.#stuckSinceMs !== undefined) {
       const obstacle = await this.#copyEntries(primary);
-      const dispute = await primary.dispute(machine.record?.position);
-      if (dispute !== undefined) return await this.#resolve(primary, dispute);
+      const doubt = await primary.doubtAbout(machine.record?.position);
+      if (doubt !== undefined) return await this.#resolve(primary, doubt);
 
       const isThorough = obstacle !== undefined || work === "all" || this.#stuckSinceMs !== undefined;
       if (isThorough && !(await this.#checkEnd(primary, obstacle))) return;
@@ -166,8 +165,9 @@ export class ArchiveFollower {
     if (successor !== undefined) return await this.#load(successor, this.#usable(successor.checkpoints));
 
     const check = primary.check(this.#index);
-    if (this.#needsSplitSearch) await this.#searchSplit(primary);
-    if (this.#split !== undefined && clock.nowMs() < this.#split.untilMs) throw new ArchiveError(this.#split.reason);
+    if (this.#isPromotionRequested) await this.#findWarnings(primary);
+    if (this.#warning !== undefined && clock.nowMs() < this.#warning.untilMs)
+      throw new ArchiveError(this.#warning.text);
     if (clock.nowMs() - this.#checkedMs < checkMs - pollMsMin && machine.record?.idleAtMs === check.idleAtMs) return;
 
     this.#checkedMs = clock.nowMs();
@@ -183,24 +183,23 @@ export class ArchiveFollower {
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
   }
 
-  /** Looks for a split shortly before the replica's position. Only an operator can tell whether the replica has the right side of it. */
-  async #searchSplit({ timeline }: PrimaryWatch): Promise<void> {
+  /** Looks for the warnings that a restore of the replica's state would print. Only an operator can decide to promote in spite of them. */
+  async #findWarnings(primary: PrimaryWatch): Promise<void> {
     const { machine, clock } = this.#parts;
     const position = required(machine.record?.position, "a following replica has a position");
-    const checkpoints = (await timeline.checkpoints()).toReversed();
 
-    const reason = await findEarlierSplit({ timeline, checkpoints }, position);
-    this.#split = reason === undefined ? undefined : { reason, untilMs: clock.nowMs() + splitReportMs };
-    this.#needsSplitSearch = false;
+    const text = (await primary.warnings(position)).join("; ");
+    this.#warning = text === "" ? undefined : { text, untilMs: clock.nowMs() + warningReportMs };
+    this.#isPromotionRequested = false;
   }
 
-  /** Replaces a disputed state with an undisputed checkpoint. Throws the dispute if there is none that the replica can use. */
-  async #resolve(primary: PrimaryWatch, dispute: Error): Promise<void> {
+  /** Replaces a state that is in doubt with a checkpoint. Throws the doubt if there is none that the replica can use. */
+  async #resolve(primary: PrimaryWatch, doubt: Error): Promise<void> {
     const head = primary.successor() ?? primary;
     try {
       await this.#load(head, this.#usable(await head.timeline.checkpoints()));
     } catch (error) {
-      throw isArchiveDamage(error) ? dispute : error;
+      throw isArchiveDamage(error) ? doubt : error;
     }
   }
 
@@ -256,19 +255,14 @@ export class ArchiveFollower {
     );
   }
 
-  /** Loads the newest of these checkpoints that is intact and undisputed. */
-  async #load({ timeline, heartbeat }: TimelineHead, checkpoints: readonly CheckpointInfo[]): Promise<void> {
-    let damage: Error | undefined;
-    for (const checkpoint of checkpoints.toReversed()) {
-      try {
-        await checkUndisputed(checkpoint, { timeline, heartbeat });
-        return await this.#loadOne(timeline, checkpoint);
-      } catch (error) {
-        if (!isArchiveDamage(error)) throw error;
-        damage ??= error;
-      }
-    }
-    throw damage ?? new ArchiveError(`timeline ${timeline.path} has no complete checkpoint yet`);
+  /** Loads the newest of these checkpoints that is intact and not in doubt. */
+  async #load(source: PointSource, checkpoints: readonly CheckpointInfo[]): Promise<void> {
+    const { timeline } = source;
+    const load = (checkpoint: CheckpointInfo) => this.#loadOne(timeline, checkpoint).then(() => checkpoint);
+
+    const { loaded, damage } = await loadFirstUsable(source, checkpoints.toReversed(), load);
+    if (loaded === undefined)
+      throw damage ?? new ArchiveError(`timeline ${timeline.path} has no complete checkpoint yet`);
   }
 
   async #loadOne(timeline: Timeline, checkpoint: CheckpointInfo): Promise<void> {

@@ -6,17 +6,17 @@ import type { replicapb } from "@etcd-ts/proto";
 import type { Clock } from "../../ports/index.ts";
 import {
   ArchiveError,
+  assessPoint,
   currentTimelines,
-  findDispute,
   type Heartbeat,
   HeartbeatWatcher,
   heartbeatPeriodMs,
-  listEvidence,
   listTimelines,
   quietIntervals,
   standingOf,
   type Timeline,
   type TimelineOverview,
+  warningsAbout,
   whyNotDefault,
 } from "../backup/archive/index.ts";
 
@@ -56,8 +56,8 @@ export class PrimaryWatch {
   #wroteMs: number;
   #listedMs = Number.NEGATIVE_INFINITY;
   #needsListing = true;
-  /** The replica's index at the last comparison that found no dispute. */
-  #undisputedIndex = 0;
+  /** The replica's index at the last comparison that found no doubt. */
+  #assessedIndex = 0;
 
   constructor(timeline: Timeline, { clock, isChosen }: { clock: Clock; isChosen: boolean }) {
     this.timeline = timeline;
@@ -129,18 +129,24 @@ export class PrimaryWatch {
    * Returns an error if the replica's last entry may come from the other side of a split. It compares only if a full listing is due,
    * or the replica has just reached the newest heartbeat's entry.
    */
-  async dispute(position: replicapb.ReplicaPosition | undefined): Promise<Error | undefined> {
+  async doubtAbout(position: replicapb.ReplicaPosition | undefined): Promise<Error | undefined> {
     const { index = 0, fingerprint } = position ?? {};
     const heartbeatIndex = this.heartbeat?.applied.index ?? 0;
-    this.#needsListing ||= this.#undisputedIndex < heartbeatIndex && heartbeatIndex <= index;
+    this.#needsListing ||= this.#assessedIndex < heartbeatIndex && heartbeatIndex <= index;
     if (!this.#needsListing) return undefined;
 
-    const evidence = await listEvidence(this, index);
-    const dispute = await findDispute(evidence, { owner: `the replica's entry ${index}`, index, fingerprint });
-    if (dispute !== undefined) return new ArchiveError(`${dispute}; waiting for the primary's next checkpoint`);
+    const doubt = await assessPoint(this, { base: { owner: `the replica's entry ${index}`, index, fingerprint } });
+    if (doubt !== undefined) return new ArchiveError(`${doubt.reason}; waiting for the primary's next checkpoint`);
 
-    this.#undisputedIndex = index;
+    this.#assessedIndex = index;
     return undefined;
+  }
+
+  /** Lists the archive, and returns the warnings about the replica's state at `position`. */
+  async warnings(position: replicapb.ReplicaPosition): Promise<string[]> {
+    const all = await listTimelines(this.timeline.store);
+    const chosen = all.find(({ timeline }) => timeline.path === this.timeline.path);
+    return chosen === undefined ? [] : await warningsAbout({ chosen, all }, position);
   }
 
   /**

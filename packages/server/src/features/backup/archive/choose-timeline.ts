@@ -101,33 +101,25 @@ export function chooseTimeline(all: readonly TimelineOverview[], wanted: string 
 function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[]): string {
   const reason = one.heartbeat?.header.reason;
   const origin = reason === undefined ? "" : `, origin: ${reason}`;
-  return `${standingOf(one, all)}${origin}, complete until ${new Date(one.completeAtMs).toISOString()}`;
+  const uploader = one.heartbeat?.uploader === undefined ? "" : `, from ${one.heartbeat.uploader}`;
+  return `${standingOf(one, all)}${origin}${uploader}, complete until ${new Date(one.completeAtMs).toISOString()}`;
 }
 
-/** Returns warnings that the chosen timeline may be incomplete or the wrong one. `isDefault` is true if `--timeline` was not given. */
-export function doubtsAbout(
-  chosen: TimelineOverview,
-  { all, isDefault }: { readonly all: readonly TimelineOverview[]; readonly isDefault: boolean },
-): string[] {
-  const { timeline, heartbeat, end, completeAtMs, parent } = chosen;
-  const doubts: string[] = [];
-  if (heartbeat !== undefined && heartbeat.complete.index > end.index)
-    doubts.push(
-      `the newest objects of timeline ${timeline.path} are missing: entries ${end.index + 1} to ${heartbeat.complete.index} were archived`,
-    );
-
-  if (!isDefault) return doubts;
+/** Returns warnings that the default timeline, `chosen`, may be the wrong one, for a reader that has named no timeline. */
+export function warningsAboutDefault(chosen: TimelineOverview, all: readonly TimelineOverview[]): string[] {
+  const { timeline, completeAtMs, parent } = chosen;
+  const warnings: string[] = [];
   for (const other of all) {
     const periodMs = heartbeatPeriodMs(other.heartbeat?.intervalMs ?? 0);
     if (other !== chosen && other.completeAtMs > completeAtMs + periodMs && other.end.index > 0)
-      doubts.push(
+      warnings.push(
         `timeline ${other.timeline.path} was written later, but is not the default (${describeStanding(other, all)}). To use it, pass --timeline`,
       );
     else if (other.timeline.path === parent?.timeline && other.heartbeat === undefined)
-      doubts.push(
+      warnings.push(
         `timeline ${timeline.path} branched from ${other.timeline.path}, which has no heartbeats to prove that it had ended. If the branch was a test, pass --timeline ${other.timeline.path}`,
       );
   }
 
-  return doubts;
+  return warnings;
 }

@@ -12,6 +12,7 @@ export {
   parseArchiveUrl,
   type S3Location,
 } from "./archive-url.ts";
+export { assessPoint, type Doubt, loadFirstUsable, type PointSource } from "./assess-point.ts";
 export {
   type ApplySettings,
   type CheckpointManifest,
@@ -21,22 +22,12 @@ export {
 } from "./checkpoint.ts";
 export {
   chooseTimeline,
-  doubtsAbout,
   findTimelines,
   listTimelines,
   newTimelineId,
   summarizeFolders,
+  warningsAboutDefault,
 } from "./choose-timeline.ts";
-export {
-  checkUndisputed,
-  compareWithSegments,
-  type Evidence,
-  findDispute,
-  findDoubt,
-  findEarlierSplit,
-  listEvidence,
-  type TimelineHead,
-} from "./disputes.ts";
 export {
   type Heartbeat,
   HeartbeatWatcher,
@@ -47,6 +38,7 @@ export {
   type TimelineHeader,
   type TimelineReason,
 } from "./heartbeat.ts";
+export { type ArchivedHistory, historyOf, listHistories, makeDefault } from "./histories.ts";
 export {
   alertTimelines,
   announceTimeline,
@@ -60,13 +52,7 @@ export {
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";
 export { type ArchivePoint, type CheckpointInfo, checkpointName, partName, type SegmentInfo } from "./object-names.ts";
-export {
-  type Doubt,
-  findConflict,
-  intactSegmentsOf,
-  type Overlap,
-  overlapsOf,
-} from "./overlaps.ts";
+export { type TimelineChoice, warningsAbout } from "./point-warnings.ts";
 export { deleteTimeline, obsoleteTimelines, pruneTimeline } from "./prune-timeline.ts";
 export { type RestorableRange, restorableRanges } from "./restorable-ranges.ts";
 export {

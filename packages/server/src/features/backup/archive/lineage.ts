@@ -10,7 +10,7 @@
  * default.
  */
 import { singleQuoted } from "../../../lib/shell-word.ts";
-import { ArchiveError } from "./archive-error.ts";
+import { ArchiveError, describePoint } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
 import {
   type Heartbeat,
@@ -131,11 +131,36 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   }[standing];
 
   const { url, fullUrl = url } = one.timeline.store;
+  const earlier = others.findLast((other) => isEmptyBeside(one, { other, all }));
+  if (earlier !== undefined) {
+    const key = earlier.isEncrypted ? " --backup-key-file KEY-FILE" : "";
+    const restore = `etcdutl snapshot restore ${singleQuoted(fullUrl)} --timeline ${earlier.timeline.path}${key} --data-dir NEW-DIR`;
+    return (
+      `${situation}. This timeline began empty, and ${earlier.timeline.path} has data up to ${describePoint(earlier.end)}. ` +
+      `If this cluster is to replace that one, stop it and restore the data: "${restore}". Otherwise give it another ` +
+      "--backup-url. Only to give that data up, make this timeline the default with snapshot set-default"
+    );
+  }
+
   const command = `etcdutl snapshot set-default ${singleQuoted(fullUrl)} --timeline ${path}`;
   return (
     `${situation}. Stop the cluster that is not production, or give it another --backup-url. ` +
     `If this timeline is production's, run "${command}"`
   );
+}
+
+/**
+ * Returns whether a cluster was bootstrapped without data although the archive had a history, which `other` holds or continues.
+ * That happens when the machines of a lost cluster are provisioned again before anybody has restored.
+ */
+function isEmptyBeside(
+  one: TimelineOverview,
+  { other, all }: { readonly other: TimelineOverview; readonly all: readonly TimelineOverview[] },
+): boolean {
+  const beganEmpty = one.heartbeat?.header.reason === "bootstrap" && one.checkpoints[0]?.revision === 1;
+  const older = all.slice(0, all.indexOf(one)).map(({ timeline }) => timeline.path);
+  const ancestry = ancestryOf(other, all);
+  return beganEmpty && other.checkpoints.length > 0 && ancestry.some((path) => older.includes(path));
 }
 
 /** The facts about a new timeline: its path, its parent, why it was created, and the last index that its cluster has applied. */

@@ -2,12 +2,12 @@
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError, describePoint } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
-import { chooseTimeline, doubtsAbout, listTimelines, startOf } from "./choose-timeline.ts";
+import { chooseTimeline, listTimelines, startOf, warningsAboutDefault } from "./choose-timeline.ts";
 import { type ClusterIdentity, timelineOfCluster } from "./cluster-history.ts";
-import type { Heartbeat } from "./heartbeat.ts";
 import { standingOf, type TimelineOverview } from "./lineage.ts";
 import { locateTime } from "./locate-time.ts";
-import type { ArchivePoint, CheckpointInfo } from "./object-names.ts";
+import type { CheckpointInfo } from "./object-names.ts";
+import type { TimelineChoice } from "./point-warnings.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The point to restore. Without a revision, a time or an index it is the newest one. */
@@ -29,14 +29,10 @@ export interface ArchiveTarget {
 }
 
 /** The timeline that holds a target, and the checkpoints from which it can be reached. */
-export interface RestorePlan {
+export interface RestorePlan extends TimelineChoice {
   readonly timeline: Timeline;
   /** The checkpoints that precede the target, newest first. There is at least one. */
   readonly checkpoints: readonly CheckpointInfo[];
-  readonly end: ArchivePoint;
-  readonly heartbeat: Heartbeat | undefined;
-  /** The time up to which the timeline is known to be complete. */
-  readonly completeAtMs: number;
   /** Set only if the target is a time. All entries up to this index count as earlier than that time, whatever their timestamps say. */
   readonly throughIndex: number | undefined;
   /** Set if the wanted cluster left this timeline in a fork: the branch point, beyond which the other side has written. */
@@ -61,10 +57,10 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
       : timelineOfCluster(all, { cluster, revision: toRevision, timeline: target.timeline });
 
   let overview = chooseTimeline(all, wanted);
-  const doubts = doubtsAbout(overview, { all, isDefault: wanted === undefined });
+  const warnings = wanted === undefined ? warningsAboutDefault(overview, all) : [];
   let parting: TimelineParent | undefined;
   for (let depth = 0; ; depth++) {
-    const { timeline, parent, end } = overview;
+    const { timeline, parent } = overview;
     const byTime = toTimeMs === undefined ? undefined : await locateTime(overview, toTimeMs);
     const indexMax = Math.min(toIndex, parting?.index ?? toIndex);
     const checkpoints = (byTime ?? overview).checkpoints.filter(
@@ -75,12 +71,12 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
       return {
         timeline,
         checkpoints: checkpoints.reverse(),
-        end,
-        heartbeat: overview.heartbeat,
-        completeAtMs: overview.completeAtMs,
+        chosen: overview,
+        // A running cluster knows which history is its own.
+        all: cluster === undefined ? all : [overview],
         throughIndex: byTime?.throughIndex,
         parting,
-        warnings: [...doubts, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
+        warnings: [...warnings, ...(byTime?.warning === undefined ? [] : [byTime.warning])],
         highestRevision: highestRevisionOf(overview, all),
       };
     }
@@ -93,7 +89,7 @@ export async function locateTarget(store: ObjectStore, target: ArchiveTarget): P
     }
 
     const reason = overview.heartbeat?.header.reason;
-    if (reason === "divergence" || reason === "fork") doubts.push(otherHistoryWarning(ancestor));
+    if (reason === "divergence" || reason === "fork") warnings.push(otherHistoryWarning(ancestor));
     parting = reason === "fork" ? parent : undefined;
     overview = ancestor;
   }

@@ -4,16 +4,16 @@
  */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { isArchiveDamage } from "./archive-error.ts";
-import { type CheckpointManifest, checkParts } from "./checkpoint.ts";
-import { compareWithSegments } from "./disputes.ts";
+import { assessPoint } from "./assess-point.ts";
+import { checkParts } from "./checkpoint.ts";
 import { currentTimelines, type TimelineOverview } from "./lineage.ts";
 import { listObjects } from "./list-objects.ts";
-import { type CheckpointInfo, parseCheckpointName, partsFolder, type SegmentInfo } from "./object-names.ts";
+import { type CheckpointInfo, parseCheckpointName, partsFolder } from "./object-names.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
 const uploadMsMax = 24 * 3_600_000;
-/** The number of segments with which a checkpoint is compared before older ones are deleted. */
+/** The number of segments with which a checkpoint is compared before older ones are deleted. The uploader's own is among them. */
 const comparedMax = 1_000;
 
 /** The retention window, and the uploads that are known to have failed. */
@@ -125,31 +125,18 @@ async function newestUsable(
 ): Promise<CheckpointInfo | undefined> {
   for (const checkpoint of checkpoints.toReversed()) {
     try {
-      const details = { ...checkpoint, ...(await timeline.manifest(checkpoint)) };
-      await checkParts(timeline.store, details);
+      await checkParts(timeline.store, { ...checkpoint, ...(await timeline.manifest(checkpoint)) });
 
       // Nothing is deleted for the oldest checkpoint, so it needs no comparison.
-      if (checkpoint === checkpoints[0] || !(await isContradicted(timeline, details))) return checkpoint;
+      if (checkpoint === checkpoints[0]) return checkpoint;
+
+      const segments = await timeline.listSegments(checkpoint.index, comparedMax);
+      if ((await assessPoint({ timeline, segments }, { base: checkpoint })) === undefined) return checkpoint;
     } catch (error) {
       if (!isArchiveDamage(error)) throw error;
     }
   }
   return undefined;
-}
-
-/** Compares a checkpoint with the first segments that end at its index or later. The uploader's own is among them. */
-async function isContradicted(timeline: Timeline, checkpoint: CheckpointInfo & CheckpointManifest): Promise<boolean> {
-  const segments: SegmentInfo[] = [];
-  for await (const segment of timeline.segments(checkpoint.index)) {
-    segments.push(segment);
-    if (segments.length === comparedMax) break;
-  }
-
-  const { contradiction } = await compareWithSegments(
-    { timeline, segments },
-    { ...checkpoint, owner: checkpoint.name },
-  );
-  return contradiction !== undefined;
 }
 
 async function deleteFolder(store: ObjectStore, folder: string): Promise<number> {

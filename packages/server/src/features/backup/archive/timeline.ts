@@ -1,7 +1,7 @@
 /**
  * A timeline: the checkpoints and segments of one uninterrupted history, in the folder `<cluster ID>/<timeline ID>`. Segments may
  * overlap, because two members can upload at the same time during a leader change. Their common entries are equal, unless
- * the cluster was split (see `overlaps.ts`).
+ * the cluster was split (see `assess-point.ts`).
  */
 
 import type { Entry } from "@etcd-ts/raft";
@@ -79,10 +79,13 @@ export class Timeline {
     }
   }
 
-  /** Returns all that `segments` yields. A long segment is listed far from its first entry, so a comparison needs all of them. */
-  async listSegments(index: number): Promise<SegmentInfo[]> {
+  /** Returns what `segments` yields, up to `countMax`. A long segment is listed far from its first entry, so a comparison needs many. */
+  async listSegments(index: number, countMax = Number.POSITIVE_INFINITY): Promise<SegmentInfo[]> {
     const found: SegmentInfo[] = [];
-    for await (const segment of this.segments(index)) found.push(segment);
+    for await (const segment of this.segments(index)) {
+      found.push(segment);
+      if (found.length === countMax) break;
+    }
     return found;
   }
 
