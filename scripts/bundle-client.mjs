@@ -1,6 +1,7 @@
 // `node scripts/bundle-client.mjs FOLDER NAME=FILE`: bundles the package `@etcd-ts/client` into one CommonJS file, which `import`,
 // `require`, Jest and bundlers can all load. See docs/adr/0025-client-package.md.
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { build, transform } from "esbuild";
 
 /** An esbuild plugin that loads Node's built-in modules without `require`, which is missing if a user rebundles the client as ESM. */
@@ -24,8 +25,9 @@ const shortCodecs = {
 };
 
 const [folder, entry] = process.argv.slice(2);
+const [name, source] = entry.split("=");
 await build({
-  entryPoints: Object.fromEntries([entry.split("=")]),
+  entryPoints: { [name]: source },
   bundle: true,
   platform: "node",
   format: "cjs",
@@ -40,3 +42,8 @@ await build({
   outExtension: { ".js": ".cjs" },
   plugins: [builtInModules, shortCodecs],
 });
+
+// esbuild keeps to `lineLimit` by continuing strings with a backslash. Join those lines again: Rollup's CommonJS plugin
+// indents every line, which would change the strings.
+const file = join(folder, `${name}.cjs`);
+writeFileSync(file, readFileSync(file, "utf8").replace(/(?<!\\)((?:\\\\)*)\\\n/g, "$1"));
