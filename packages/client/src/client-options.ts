@@ -136,9 +136,14 @@ const checkFields = optionsCheck(
 /** Validates a client's options, and returns a copy of them with the endpoints as a list. */
 export function checkClientOptions(options: unknown): ReturnType<typeof checkFields> & { endpoints: string[] } {
   const { endpoints: given } = checkRecord(options, "options");
-  const endpoints = typeof given === "string" ? given.split(",") : checkStrings(given, "endpoints");
+  const endpoints = typeof given === "string" ? splitEndpoints(given) : checkStrings(given, "endpoints");
   if (endpoints.length === 0) throw new RangeError("a client needs an endpoint");
   return { ...checkFields(options), endpoints };
+}
+
+/** Splits a comma-separated list, and drops the blank items that a trailing comma leaves. */
+function splitEndpoints(list: string): string[] {
+  return list.split(",").filter((endpoint) => endpoint.trim() !== "");
 }
 
 /** Returns a warning for each of a client's options that has no effect. */

@@ -30,6 +30,7 @@ export class EtcdClient extends KeyClient {
 
   readonly #keys: KeySpace;
   readonly #parts: SharedParts;
+  #closing: ClientClosing | undefined;
 
   constructor(options: EtcdClientOptions, caller: Caller = createCaller(options)) {
     const parts = { caller, hub: new WatchHub(caller), leases: new LeaseKeeper(caller) };
@@ -105,12 +106,23 @@ export class EtcdClient extends KeyClient {
   }
 
   /**
-   * Cancels calls in flight, ends watch loops without an error, and releases locks, leaderships and registrations. Other
-   * leases are no longer renewed, but not revoked. Resolves when the connections are closed, after 2 s at most, and
-   * never rejects. Awaiting it is needed only before `process.exit()`.
+   * Cancels calls in flight, ends watch loops without an error, removes registrations, and stops renewing leases. Held locks
+   * and leaderships are not released, because their work may still be running: their `signal` aborts, and they last until
+   * they are released or expire. Resolves when the connections are closed and `withLock` calls have ended, after 2 s at
+   * most, and never rejects. Awaiting it is needed only before `process.exit()`.
    */
   close(): ClientClosing {
-    return this.#caller.close();
+    this.#closing ??= Promise.all([this.#caller.close(), this.#parts.leases.sessions.released()]).then(() => {});
+    return this.#closing;
+  }
+
+  /**
+   * Closes the client and revokes nothing, now or later, for `EtcdServer.crash`.
+   * @internal
+   */
+  crash(): ClientClosing {
+    this.#parts.leases.sessions.crash();
+    return this.close();
   }
 
   [Symbol.dispose](): void {

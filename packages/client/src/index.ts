@@ -28,6 +28,7 @@ export {
   type DeleteResult,
   type Entry,
   type EntryJson,
+  type GuardOptions,
   type Interval,
   type KeyRange,
   KeySpace,
@@ -43,9 +44,19 @@ export {
   type ReadOptions,
   type Transaction,
   type TransactionResult,
+  type WriteOptions,
 } from "./kv/index.ts";
 export type { Lease, LeaseOptions } from "./lease/index.ts";
-export type { Election, Leadership, Lock, LockOptions, ObserveOptions, TurnOptions } from "./lock/index.ts";
+export type {
+  ClaimOptions,
+  Election,
+  Leadership,
+  Lock,
+  LockOptions,
+  ObserveOptions,
+  TickClaim,
+  TurnOptions,
+} from "./lock/index.ts";
 export type { ClientPorts, ClockJumps, Target, Transport } from "./ports/index.ts";
 export type {
   JsonMirrorOptions,

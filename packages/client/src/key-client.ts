@@ -4,9 +4,18 @@
  */
 import { checkFunction, copyBytes } from "./arguments/index.ts";
 import { checkSchema, JsonValues, type StandardSchema } from "./json/index.ts";
-import { type Bytes, type Entry, type KeyRange, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
+import { type Bytes, type Entry, type KeySpace, type KeyTarget, KeyValues } from "./kv/index.ts";
 import type { Lease, LeaseKeeper, LeaseOptions } from "./lease/index.ts";
-import { Election, Lock, type LockOptions, type QueueParts, takeTurn } from "./lock/index.ts";
+import {
+  type ClaimOptions,
+  claimTick,
+  Election,
+  Lock,
+  type LockOptions,
+  type QueueParts,
+  type TickClaim,
+  takeTurn,
+} from "./lock/index.ts";
 import { Mirror, type MirrorOptions, Registration, type RegistrationOptions } from "./recipes/index.ts";
 import type { Caller } from "./rpc/index.ts";
 import { Watcher, type WatchHub, type WatchOptions } from "./watch/index.ts";
@@ -52,8 +61,8 @@ export class KeyClient extends KeyValues {
     return new JsonValues(this.#queue, schema);
   }
 
-  /** Loads a range into memory and keeps it up to date until the mirror or the client is closed. */
-  mirror(range: KeyRange, options: MirrorOptions = {}): Promise<Mirror<Entry>> {
+  /** Loads a key or a range into memory and keeps it up to date until the mirror or the client is closed. */
+  mirror(range: KeyTarget, options: MirrorOptions = {}): Promise<Mirror<Entry>> {
     return Mirror.open(this.#queue, { range, options, decode: (entry) => entry });
   }
 
@@ -82,14 +91,30 @@ export class KeyClient extends KeyValues {
    * Runs `run` while holding a lock, and releases the lock afterwards. Once `run` has started, this method always settles with the
    * result or error of `run`. If the release fails, the client calls `onWarning` and the lock expires with its TTL.
    */
-  async withLock<Result>(name: string, run: (lock: Lock) => Promise<Result>, options?: LockOptions): Promise<Result> {
+  async withLock<Result>(
+    name: string,
+    run: (lock: Lock) => Promise<Result>,
+    options: LockOptions = {},
+  ): Promise<Result> {
     checkFunction(run, "run");
-    const lock = await this.lock(name, options);
-    try {
-      return await run(lock);
-    } finally {
-      await lock[Symbol.asyncDispose]();
-    }
+    const turn = (await takeTurn(this.#queue, { name, value: "", waits: true, options }))!;
+
+    return await this.#parts.leases.sessions.run(turn.lease, async () => {
+      try {
+        return await run(new Lock(turn));
+      } finally {
+        await turn.lease[Symbol.asyncDispose]();
+      }
+    });
+  }
+
+  /**
+   * Claims one tick of a scheduled job. Of all calls with the same `job` and `tick`, one resolves to a claim and the others to
+   * undefined. `tick` must be the scheduled time or another name that all processes agree on, not the current time. If the
+   * claimant dies, no other process runs the tick.
+   */
+  claimTick(job: string, tick: Date | string | number, options: ClaimOptions = {}): Promise<TickClaim | undefined> {
+    return claimTick(this.#queue, { job, tick, options });
   }
 
   /** Returns the election with the given name. Sends no request. */

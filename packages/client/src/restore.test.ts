@@ -192,7 +192,7 @@ test("an older revision from a lagging member or a serializable read does not fa
   assert.equal((await watcher.next()).value?.value, "new");
   await mirror.sync();
   assert.equal(mirror.get("k")?.value, "new");
-  assert.equal(cluster.counts.reads, 5);
+  assert.equal(cluster.counts.reads, 6);
 });
 
 test("a watch that starts at a future revision resumes at that revision after a reconnect", async () => {

@@ -24,16 +24,16 @@ test("entries and locks can be printed, and entries, events and leases can be co
   assert.match(inspect(await client.lock("l")), /^Lock \{ key: 'l\//);
 });
 
-test("close() ends watch loops without an error, releases locks and leaderships, and does not revoke other leases", async () => {
+test("close() ends watch loops without an error, revokes registrations and released locks, and no other lease", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
   const other = server.client();
   await client.put("plain", "", { lease: await client.lease(600) });
   const lock = await client.lock("lock", { ttlSeconds: 600 });
-  await client.election("election").campaign("me", { ttlSeconds: 600 });
+  const leadership = await client.election("election").campaign("me", { ttlSeconds: 600 });
   await client.register("service", "", { ttlSeconds: 600 });
   const derived = client.as(undefined);
-  await derived.lock("derived", { ttlSeconds: 600 });
+  await derived.register("derived", "", { ttlSeconds: 600 });
   const releasing = (await client.lock("releasing", { ttlSeconds: 600 })).release().catch(() => {});
   const observer = client.election("election").observe();
   const loops = [client.watch("quiet").next(), observer.next().then(() => observer.next())];
@@ -45,7 +45,7 @@ test("close() ends watch loops without an error, releases locks and leaderships,
   const { entries } = await other.getAll({ prefix: "" });
   assert.deepEqual(
     entries.map(({ key }) => key),
-    ["plain"],
+    [leadership.key, lock.key, "plain"],
   );
 });
 

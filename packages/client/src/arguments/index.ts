@@ -15,6 +15,7 @@ export {
   checkSignal,
   checkString,
   checkStrings,
+  checkTtl,
   copyBytes,
   isBytes,
   isRecord,

@@ -106,6 +106,13 @@ export const checkCount: Check<number> = (value, name) => {
   return count;
 };
 
+/** Validates the TTL of a key, in seconds. Rejects 0, which other stores take to mean that the key never expires. */
+export const checkTtl: Check<number> = (value, name) => {
+  const seconds = checkInteger(value, name);
+  if (seconds < 1) throw new RangeError(`${name} must be at least 1, but is ${seconds}`);
+  return seconds;
+};
+
 /** Validates a signed or unsigned 64-bit id, given as a bigint, a safe integer or a decimal string, and returns it as a bigint. */
 export const checkId: Check<bigint> = (value, name) => {
   if (typeof value === "number") return BigInt(checkInteger(value, name));

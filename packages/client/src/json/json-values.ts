@@ -4,12 +4,14 @@ import {
   type Bytes,
   checkPutOptions,
   type Entry,
+  type GuardOptions,
   type KeyRange,
   type KeyTarget,
   type PutOptions,
   type PutResult,
   type RangeOptions,
   type ReadOptions,
+  type WriteOptions,
 } from "../kv/index.ts";
 import {
   type JsonMirrorOptions,
@@ -69,7 +71,7 @@ export class JsonValues<Input, Output = Input> {
   }
 
   /** Stores a value as JSON. Rejects with an InvalidValueError, and writes nothing, if reading it back would fail. */
-  async put(key: Bytes, value: Input, options?: PutOptions & CallOptions): Promise<PutResult> {
+  async put(key: Bytes, value: Input, options?: WriteOptions & CallOptions): Promise<PutResult> {
     const ownKey = copyBytes(key, "key");
     return await this.#parts.values.put(ownKey, await this.#encode(ownKey, value), options);
   }
@@ -85,15 +87,16 @@ export class JsonValues<Input, Output = Input> {
   async update(
     key: Bytes,
     change: (current: Output | undefined) => Input | Promise<Input>,
-    options?: Pick<PutOptions, "lease"> & CallOptions,
+    options?: Pick<PutOptions, "lease"> & GuardOptions & CallOptions,
   ): Promise<Input> {
     checkFunction(change, "change");
     const ownKey = copyBytes(key, "key");
     const { lease } = checkPutOptions(options);
     const { warnings } = this.#parts.caller;
-    warnings.checkUnused(options, callUsage("update", ["lease"]));
+    warnings.checkUnused(options, callUsage("update", ["lease", "guard"]));
 
     const context = { key: utf8.decode(ownKey), schema: this.#schema, warnings };
+    const commitOptions = { ...checkCallOptions(options), guard: options?.guard };
     return await this.#parts.values.transact(async (attempt) => {
       const json = await attempt.getBytes(ownKey);
       if (json === undefined) {
@@ -109,7 +112,7 @@ export class JsonValues<Input, Output = Input> {
       await parseValue(this.#schema, { key: context.key, json: updated.json });
       attempt.put(ownKey, updated.json, { lease, keepsLease: lease === undefined });
       return updated.value;
-    }, checkCallOptions(options));
+    }, commitOptions);
   }
 
   /** Watches a key or a range, as `client.watch` does. */
@@ -136,8 +139,8 @@ export class JsonValues<Input, Output = Input> {
     };
   }
 
-  /** Loads a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out, unless `keepsLastValid` is set. */
-  mirror(range: KeyRange, options: JsonMirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
+  /** Loads a key or a range and keeps it up to date, as `client.mirror` does. Keys with invalid values are left out, unless `keepsLastValid` is set. */
+  mirror(range: KeyTarget, options: JsonMirrorOptions = {}): Promise<Mirror<JsonEntry<Output>>> {
     return Mirror.open(this.#parts, { range, options, decode: (entry) => this.#decode(entry) });
   }
 

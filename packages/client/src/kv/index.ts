@@ -3,7 +3,7 @@ export { Entry, type EntryJson } from "./entry.ts";
 export { Inspectable, ownGetters } from "./inspectable.ts";
 export {
   type Bytes,
-  checkRange,
+  checkTarget,
   type Interval,
   type KeyRange,
   KeySpace,
@@ -27,3 +27,4 @@ export {
 export type { Attempt } from "./optimistic.ts";
 export { deeplySerializable, serializable } from "./serializable.ts";
 export type { Appended, Operations, Transaction, TransactionResult } from "./transaction.ts";
+export type { GuardOptions, WriteOptions } from "./write-options.ts";

@@ -1,18 +1,20 @@
 /** The key-value API of a key space: reads, writes, transactions and compaction. */
 import { CompactionRequest, type RangeRequest, SortOrder, services } from "@etcd-ts/proto";
-import { borrowBytes, checkBoolean, checkCount, checkFunction, optionsCheck } from "../arguments/index.ts";
+import { borrowBytes, checkBoolean, checkCount, checkFunction, copyBytes, optionsCheck } from "../arguments/index.ts";
 import { type Caller, type CallOptions, callUsage, checkCallOptions, EtcdError } from "../rpc/index.ts";
 import type { Condition } from "./condition.ts";
 import type { Entry } from "./entry.ts";
 import { type Bytes, type KeyRange, type KeySpace, type KeyTarget, unusedInRange } from "./key-space.ts";
 import {
+  checkPutOptions,
   countRequest,
   type DeleteOptions,
   type DeleteResult,
   deleteRequest,
+  type Operation,
+  op,
   optionNames,
   type Page,
-  type PutOptions,
   type PutResult,
   putRequest,
   type RangeOptions,
@@ -24,8 +26,9 @@ import {
 } from "./operations.ts";
 import { type Attempt, Run } from "./optimistic.ts";
 import { type Operations, Transaction } from "./transaction.ts";
+import { checkGuard, checkPutTtl, type GuardOptions, guardError, type WriteOptions } from "./write-options.ts";
 
-const { KV } = services;
+const { KV, Lease } = services;
 const pageSizeDefault = 500;
 const transactTimeoutMs = 30_000;
 const checkPageOptions = optionsCheck({ pageSize: checkCount });
@@ -37,9 +40,9 @@ const usages = {
   count: callUsage("count", ["revision", "serializable"]),
   pages: callUsage("pages", ["pageSize", ...optionNames.read.filter((name) => name !== "limit")]),
   entries: callUsage("entries", ["pageSize", ...optionNames.read]),
-  put: callUsage("put", optionNames.put),
-  delete: callUsage("delete", optionNames.delete),
-  transact: callUsage("transact"),
+  put: callUsage("put", [...optionNames.put, "ttlSeconds", "guard"]),
+  delete: callUsage("delete", [...optionNames.delete, "guard"]),
+  transact: callUsage("transact", ["guard"]),
   compact: callUsage("compact", checkCompactOptions.names),
 };
 
@@ -108,19 +111,30 @@ export class KeyValues {
   }
 
   /** Creates a key, or overwrites its value. */
-  async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
+  async put(key: Bytes, value: Bytes, options: WriteOptions & CallOptions = {}): Promise<PutResult> {
+    const ttl = checkPutTtl(options);
+    if (ttl !== undefined) return await this.#putWithTtl({ key, value, ttl }, options);
+
     const request = putRequest(this.#keys, { key, value, options });
     this.#caller.warnings.checkUnused(options, usages.put);
+
+    const guard = checkGuard(options);
+    if (guard !== undefined) return await this.#guarded(guard, op.put(key, value, checkPutOptions(options)), options);
 
     const response = await this.#caller.call(KV.Put, request, options);
     return readPut(response, this.#keys);
   }
 
   /** Deletes a key, or all keys in a range. */
-  async delete(target: KeyTarget, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
+  async delete(target: KeyTarget, options: DeleteOptions & GuardOptions & CallOptions = {}): Promise<DeleteResult> {
     const request = deleteRequest(this.#keys, target, options);
     this.#caller.warnings.warn(...unusedInRange(target));
     this.#caller.warnings.checkUnused(options, usages.delete);
+
+    const guard = checkGuard(options);
+    if (guard !== undefined) {
+      return await this.#guarded(guard, op.delete(target, { wantsPrevious: request.prevKv }), options);
+    }
 
     const response = await this.#caller.call(KV.DeleteRange, request, options);
     return readDelete(response, this.#keys);
@@ -141,9 +155,14 @@ export class KeyValues {
    * Runs `run` as an optimistic transaction: its writes are committed only if no key that it read has changed;
    * otherwise it runs again. Resolves to the result of the run that was committed. `timeoutMs` defaults to 30 s.
    */
-  async transact<Result>(run: (attempt: Attempt) => Promise<Result>, given: CallOptions = {}): Promise<Result> {
+  async transact<Result>(
+    run: (attempt: Attempt) => Promise<Result>,
+    given: GuardOptions & CallOptions = {},
+  ): Promise<Result> {
     checkFunction(run, "run");
     const options = checkCallOptions(given);
+    const guard = checkGuard(given);
+    const guarded = guard === undefined ? this.if() : this.if(guard);
     this.#caller.warnings.checkUnused(given, usages.transact);
 
     const { clock, random } = this.#caller.ports;
@@ -155,8 +174,9 @@ export class KeyValues {
       try {
         const result = await run(attempt);
         const operations = attempt.finish();
-        const transaction = this.if(...(await attempt.conditions())).do(...operations);
+        const transaction = guarded.and(...(await attempt.conditions())).do(...operations);
         if ((await transaction.commit(left)).succeeded) return result;
+        if (guard !== undefined && !(await guarded.commit(left)).succeeded) throw guardError();
       } catch (cause) {
         if (!attempt.isOutdatedBy(cause)) throw cause;
         error = cause;
@@ -175,6 +195,30 @@ export class KeyValues {
 
     const request = CompactionRequest.create({ revision: checkCount(revision, "revision"), physical: isPhysical });
     await this.#caller.call(KV.Compact, request, options);
+  }
+
+  async #guarded<Result>(guard: Condition, write: Operation<Result>, options: CallOptions): Promise<Result> {
+    const done = await this.if(guard).do(write).commit(checkCallOptions(options));
+    if (!done.succeeded) throw guardError();
+    return done.results[0];
+  }
+
+  /** Grants a lease, and puts a key on it. If the put fails, the lease is left to expire. */
+  async #putWithTtl(
+    put: { key: Bytes; value: Bytes; ttl: number },
+    given: WriteOptions & CallOptions,
+  ): Promise<PutResult> {
+    const key = copyBytes(put.key, "key");
+    const value = copyBytes(put.value, "value");
+    const options = { ...given, ...checkCallOptions(given), ttlSeconds: undefined };
+    checkPutOptions(options);
+
+    const { clock } = this.#caller.ports;
+    const startedMs = clock.nowMs();
+    const { id: lease } = await this.#caller.call(Lease.LeaseGrant, { ttl: put.ttl }, options);
+
+    const timeoutMs = options.timeoutMs && options.timeoutMs - (clock.nowMs() - startedMs);
+    return await this.put(key, value, { ...options, lease, timeoutMs });
   }
 
   async *#readPages(first: RangeRequest, options: CallOptions): AsyncGenerator<Page, void, undefined> {

@@ -108,6 +108,7 @@ export interface Operation<Result> {
 
 const useRange = "pass { prefix } or { from, to } in place of the key";
 const useLease = "pass { lease }, with a lease from client.lease(ttlSeconds)";
+const useTtl = `use put(key, value, { ttlSeconds }), or ${useLease}`;
 
 /** Maps option names of other etcd clients (for reads, deletes and watches) to a hint that names our equivalent. */
 export const rangeHints = { prefix: useRange, rangeEnd: useRange, to: useRange, prevKv: "use wantsPrevious" } as const;
@@ -135,8 +136,8 @@ const checkPutFields = optionsCheck(
     id: useLease,
     leaseId: useLease,
     leaseID: useLease,
-    ttl: useLease,
-    ttlSeconds: useLease,
+    ttl: useTtl,
+    ttlSeconds: useTtl,
     ignoreLease: "use keepsLease",
     ignoreValue: "use client.call",
     prevKv: "use wantsPrevious",

@@ -25,8 +25,9 @@ import {
   type StreamCall,
 } from "../rpc/index.ts";
 import { Lease, type LeaseKeeping } from "./lease.ts";
+import { type SessionState, Sessions } from "./sessions.ts";
 
-const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive } = services.Lease;
+const { LeaseGrant, LeaseRevoke, LeaseKeepAlive } = services.Lease;
 const backoffMinMs = 50;
 const backoffMaxMs = 500;
 const checkIntervalMs = 20;
@@ -39,6 +40,8 @@ const backoffShareMax = 0.05;
 const refusalsMax = 3;
 /** The maximum time that a cleanup, such as the release of a lock after `withLock`, waits for its lease to be revoked. */
 const cleanupWaitMs = 5_000;
+
+const closedText = "the lease is no longer renewed, because the client is closed";
 
 const checkLeaseOptions = optionsCheck({ id: checkId }, { ID: "use id" });
 
@@ -67,14 +70,15 @@ export interface LeaseOptions extends CallOptions {
 
 /** Grants and renews the leases of one client. */
 export class LeaseKeeper implements LeaseKeeping {
+  readonly sessions: Sessions;
   readonly #caller: Caller;
   readonly #backoff: Backoff;
   readonly #held = new Map<bigint, Held>();
   /** The leases that keep Node from exiting: those being renewed, and those whose `signal` must still abort when they expire. */
   readonly #active = new Set<Lease>();
   readonly #observed = new WeakSet<Lease>();
-  /** The leases that closing the client revokes: those from `grantSession`, and those whose revocation is in flight. */
-  readonly #revokedOnClose = new Set<Lease>();
+  /** IDs of the leases whose revocation is in flight. Closing the client cancels those calls, and sends them again. */
+  readonly #revoking = new Set<bigint>();
   #stream: RenewalStream | undefined;
   /** Leases with an unacknowledged renewal on the shared stream, in the order sent. */
   readonly #pending = new Set<Held>();
@@ -86,12 +90,13 @@ export class LeaseKeeper implements LeaseKeeping {
 
   constructor(caller: Caller) {
     this.#caller = caller;
+    this.sessions = new Sessions(caller);
     this.#backoff = new Backoff(caller.ports.random, { minMs: backoffMinMs, maxMs: backoffMaxMs });
-    const unsubscribe = caller.ports.clockJumps?.subscribe((byMs) => this.#followJump(byMs));
+    const unsubscribe = caller.ports.clockJumps?.subscribe(async (byMs) => this.#followJump(byMs));
     caller.onClose((error) => {
       unsubscribe?.();
-      for (const { id } of this.#revokedOnClose) caller.callLast(LeaseRevoke, { id });
-      for (const { lease } of [...this.#held.values()]) this.#lose(lease, error);
+      this.sessions.onClose(this.#revoking);
+      for (const { lease } of [...this.#held.values()]) this.#lose(lease, leaseLost(closedText, error));
     });
   }
 
@@ -108,9 +113,9 @@ export class LeaseKeeper implements LeaseKeeping {
     });
     const lease = new Lease({ id, ttlSeconds: ttl }, this);
     const earlier = this.#held.get(id);
-    if (earlier !== undefined) this.#lose(earlier.lease);
+    if (earlier !== undefined) this.#expire(earlier.lease);
     if (this.#caller.isClosed) {
-      this.#lose(lease);
+      this.#lose(lease, leaseLost(closedText));
       return lease;
     }
     const times = { expiresMs: grantedMs + 1000 * ttl, dueMs: grantedMs + intervalMsOf(lease), sentMs: undefined };
@@ -120,28 +125,38 @@ export class LeaseKeeper implements LeaseKeeping {
     return lease;
   }
 
-  /** Grants the lease of a lock, a campaign or a registration, which is revoked when the client is closed. */
-  async grantSession(ttlSeconds: number, options: CallOptions): Promise<Lease> {
+  /** Grants the lease of a lock, a campaign or a registration. `Sessions` decides when it is revoked. */
+  async grantSession(ttlSeconds: number, state: SessionState, options: CallOptions): Promise<Lease> {
     const lease = await this.grant(ttlSeconds, options);
-    if (lease.isHeld) this.#revokedOnClose.add(lease);
+    if (lease.isHeld) this.sessions.set(lease, state);
     return lease;
   }
 
   async revoke(lease: Lease): Promise<void> {
-    this.#lose(lease);
-    this.#revokedOnClose.add(lease);
+    const { id } = lease;
+    const isSession = this.sessions.take(lease) !== undefined;
+    this.#revoking.add(id);
+    this.#lose(lease, leaseLost("the lease was revoked by this client"));
+
     try {
-      await this.#caller.call(LeaseRevoke, { id: lease.id }, { timeoutMs: 1000 * lease.ttlSeconds });
+      await this.#caller.call(LeaseRevoke, { id }, { timeoutMs: 1000 * lease.ttlSeconds });
     } catch (error) {
       // Ignore `leaseNotFound`: the lease has already expired, which has the same effect as revoking it.
-      if (!(error instanceof EtcdError && error.code === "leaseNotFound")) throw error;
+      if (error instanceof EtcdError && error.code === "leaseNotFound") return;
+      if (isSession && !this.#caller.isClosed) void this.sessions.abandon(id);
+      throw error;
     } finally {
-      this.#revokedOnClose.delete(lease);
+      this.#revoking.delete(id);
     }
   }
 
+  async end(lease: Lease): Promise<void> {
+    if (lease.isHeld) await this.revoke(lease);
+    else if (this.sessions.take(lease) !== undefined) await this.sessions.abandon(lease.id);
+  }
+
   dispose(lease: Lease): Promise<void> {
-    return this.awaitCleanup(this.revoke(lease));
+    return this.awaitCleanup(this.end(lease));
   }
 
   /**
@@ -179,7 +194,7 @@ export class LeaseKeeper implements LeaseKeeping {
 
   checkExpiry(lease: Lease): void {
     const held = this.#find(lease);
-    if (held !== undefined && this.#nowMs >= held.expiresMs) this.#lose(lease, held.lastError);
+    if (held !== undefined && this.#nowMs >= held.expiresMs) this.#lapse(held);
   }
 
   get #nowMs(): number {
@@ -231,21 +246,22 @@ export class LeaseKeeper implements LeaseKeeping {
   }
 
   /** Handles a jump of the cluster's clock: marks expired leases as lost, and renews the others before they expire. */
-  async #followJump(byMs: number): Promise<void> {
-    const follow = async (held: Held): Promise<void> => {
-      const askedMs = this.#nowMs;
-      const estimateMs = held.expiresMs - byMs;
-      const left = await this.#caller.call(LeaseTimeToLive, { id: held.lease.id }).catch(() => undefined);
-      if (left !== undefined && left.ttl < 0) return this.#lose(held.lease);
+  #followJump(byMs: number): void {
+    const nowMs = this.#nowMs;
+    for (const held of [...this.#held.values()]) {
+      const ttl = this.#caller.ports.clockJumps?.timeToLive?.(held.lease.id);
+      if (ttl !== undefined && ttl < 0) {
+        this.#expire(held.lease);
+        continue;
+      }
 
       // Our estimate and the member's TTL both give a lower bound for the expiry, so use the later one. The member's TTL is rounded to
       // whole seconds, but reflects renewals that are still in flight.
-      held.expiresMs = Math.max(estimateMs, left === undefined ? estimateMs : askedMs + 1000 * left.ttl);
-      if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (askedMs + held.expiresMs) / 2);
+      held.expiresMs = Math.max(held.expiresMs - byMs, nowMs + 1000 * (ttl ?? 0));
+      if (held.dueMs !== Number.POSITIVE_INFINITY) held.dueMs = Math.min(held.dueMs, (nowMs + held.expiresMs) / 2);
       this.checkExpiry(held.lease);
       this.#wakeAt(Math.min(held.dueMs, held.expiresMs));
-    };
-    await Promise.all([...this.#held.values()].map(follow));
+    }
   }
 
   #check(): void {
@@ -253,7 +269,7 @@ export class LeaseKeeper implements LeaseKeeping {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const held of this.#held.values()) {
       if (nowMs >= held.expiresMs) {
-        this.#lose(held.lease, held.lastError);
+        this.#lapse(held);
         continue;
       }
 
@@ -318,7 +334,7 @@ export class LeaseKeeper implements LeaseKeeping {
   }
 
   #acknowledge(held: Held, ttl: number): void {
-    if (ttl <= 0) return this.#lose(held.lease);
+    if (ttl <= 0) return this.#expire(held.lease);
     if (held.sentMs !== undefined) held.expiresMs = held.sentMs + 1000 * ttl;
     held.lastError = undefined;
     this.#abandonRenewal(held);
@@ -360,17 +376,29 @@ export class LeaseKeeper implements LeaseKeeping {
     ownStream?.cancel(leaseGone());
   }
 
-  #lose(lease: Lease, cause?: EtcdError): void {
+  /** Handles a lease that the cluster no longer has. */
+  #expire(lease: Lease): void {
+    this.sessions.take(lease);
+    this.#lose(lease, leaseGone());
+  }
+
+  /** Gives up a lease whose TTL has passed on the local clock. The cluster may still have it. */
+  #lapse({ lease, lastError }: Held): void {
+    const problem = `the lease may have expired: no renewal succeeded within its TTL of ${lease.ttlSeconds} s`;
+    this.sessions.onLapsed(lease);
+    this.#lose(lease, leaseLost(lastError === undefined ? problem : `${problem} (${lastError.message})`, lastError));
+  }
+
+  #lose(lease: Lease, reason: EtcdError): void {
     const held = this.#find(lease);
     if (held !== undefined) {
       this.#abandonRenewal(held);
       this.#held.delete(lease.id);
-      this.#revokedOnClose.delete(lease);
     }
 
     this.#deactivate(lease);
     if (this.#held.size === 0) this.#cancelTimer();
-    lease.lose(leaseGone(cause));
+    lease.lose(reason);
   }
 }
 
@@ -388,6 +416,11 @@ function isRefusal(error: EtcdError | undefined): boolean {
   return error?.code === "permissionDenied" || error?.code === "authStorePermissionDenied";
 }
 
-function leaseGone(cause?: EtcdError): EtcdError {
-  return new EtcdError(wireErrors.leaseNotFound, { cause });
+function leaseGone(): EtcdError {
+  return new EtcdError(wireErrors.leaseNotFound);
+}
+
+/** Returns the reason for a loss that no member has reported. Every lost lease has the same code, whatever the cause. */
+function leaseLost(text: string, cause?: EtcdError): EtcdError {
+  return new EtcdError({ grpc: wireErrors.leaseNotFound.grpc, text }, { code: "leaseNotFound", cause });
 }

@@ -8,7 +8,9 @@ import type { EtcdError } from "../rpc/index.ts";
 export interface LeaseKeeping {
   /** Revokes the lease in the cluster. */
   revoke(lease: Lease): Promise<void>;
-  /** Revokes the lease as a cleanup step, which never rejects. */
+  /** Revokes the lease if it is held, or if it belongs to a lock or leadership that the cluster may still have. */
+  end(lease: Lease): Promise<void>;
+  /** Calls `end` as a cleanup step, which never rejects. */
   dispose(lease: Lease): Promise<void>;
   /** Stops renewing the lease without revoking it. */
   forget(lease: Lease): void;
@@ -61,6 +63,14 @@ export class Lease {
     this.#keeping.forget(this);
   }
 
+  /**
+   * Ends the lock or leadership that this lease belongs to. Rejects only if the lease was still held.
+   * @internal
+   */
+  end(): Promise<void> {
+    return this.#keeping.end(this);
+  }
+
   /** Marks the lease as lost and aborts `signal`. Sends no request. */
   lose(reason: EtcdError): void {
     this.#lost.abort(reason);
@@ -76,6 +86,6 @@ export class Lease {
    * `await using` block.
    */
   [Symbol.asyncDispose](): Promise<void> {
-    return this.isHeld ? this.#keeping.dispose(this) : Promise.resolve();
+    return this.#keeping.dispose(this);
   }
 }

@@ -147,7 +147,7 @@ export class Leadership extends Inspectable {
     return guardOf(this.#turn);
   }
 
-  /** Aborts when leadership is resigned or lost, or its lease may have expired. */
+  /** Aborts when leadership is resigned or lost, its lease may have expired, or the client is closed. */
   get signal(): AbortSignal {
     return this.#turn.lease.signal;
   }
@@ -162,9 +162,9 @@ export class Leadership extends Inspectable {
     if (!succeeded) throw errorOf("electionNotLeader");
   }
 
-  /** Resigns, so that the next candidate becomes the leader. */
+  /** Resigns, so that the next candidate becomes the leader. Call it when the work has ended, even if the client is closed. */
   resign(): Promise<void> {
-    return this.#turn.lease.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
+    return this.#turn.lease.end();
   }
 
   /** Returns the key and the fencing token, for `JSON.stringify` and `console.log`. */

@@ -1,3 +1,4 @@
+export { type ClaimOptions, claimTick, type TickClaim } from "./claim-tick.ts";
 export { Deadline, errorOf } from "./deadline.ts";
 export { Election, Leadership, type ObserveOptions } from "./election.ts";
 export { Lock } from "./lock.ts";

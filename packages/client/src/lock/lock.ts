@@ -8,7 +8,7 @@
 import { type Condition, Inspectable, ownGetters } from "../kv/index.ts";
 import { guardOf, type Turn } from "./queue.ts";
 
-/** An acquired lock, held until it is released, its lease is lost or the client is closed. */
+/** An acquired lock, held until it is released or its lease is lost. */
 export class Lock extends Inspectable {
   readonly #turn: Turn;
 
@@ -34,7 +34,7 @@ export class Lock extends Inspectable {
     return guardOf(this.#turn);
   }
 
-  /** Aborts when the lock is released, its key is deleted, or its lease may have expired. */
+  /** Aborts when the lock is released, its key is deleted, its lease may have expired, or the client is closed. */
   get signal(): AbortSignal {
     return this.#turn.lease.signal;
   }
@@ -44,9 +44,9 @@ export class Lock extends Inspectable {
     return this.#turn.lease.isHeld;
   }
 
-  /** Releases the lock by revoking its lease. Does nothing if the lock is no longer held. */
+  /** Releases the lock by revoking its lease. Call it when the work has ended, even if the client is closed. */
   release(): Promise<void> {
-    return this.isHeld ? this.#turn.lease.revoke() : Promise.resolve();
+    return this.#turn.lease.end();
   }
 
   /** Returns the key, the fencing token and whether the lock is held, for `JSON.stringify` and `console.log`. */

@@ -91,8 +91,12 @@ export async function takeTurn(
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
-    lease = await parts.leases.grantSession(ttlSeconds, deadline.callOptions);
-    deadline.endWith(lease.signal, () => errorOf("mutexSessionExpired"));
+    lease = await parts.leases.grantSession(ttlSeconds, "waiting", deadline.callOptions);
+    const { signal } = lease;
+    deadline.endWith(signal, () => errorOf("mutexSessionExpired", signal.reason));
+
+    // The cluster is reachable, so make sure that no key which this client has given up is ahead in the queue.
+    await parts.leases.sessions.revokeAbandoned(deadline.callOptions);
 
     const place = await enter(parts, { lease, name, value, deadline });
     if (!place.isFirst && !waits) {
@@ -111,6 +115,7 @@ export async function takeTurn(
 
     if (!lease.isHeld) throw errorOf("mutexSessionExpired");
     deadline.check();
+    parts.leases.sessions.set(lease, "holding");
     return turn;
   } catch (error) {
     // End the deadline first: revoking the lease aborts the lease's signal, and that abort must not replace the reason for this
@@ -124,9 +129,9 @@ export async function takeTurn(
 }
 
 /** Validates the name of a lock or an election, and returns it as a string. Integers and UTF-8 bytes are converted to text. */
-export function checkName(name: unknown): string {
+export function checkName(name: unknown, argument = "name"): string {
   if (typeof name === "bigint" || Number.isSafeInteger(name)) return String(name);
-  return utf8.decode(borrowBytes(name, "name"));
+  return utf8.decode(borrowBytes(name, argument));
 }
 
 /** Returns a transaction condition that is true only while the key of this Turn exists with its original create revision. */
@@ -293,7 +298,7 @@ async function watchOwnKey({ values, watch, caller }: QueueParts, { lease, key, 
   await lease.revoke().catch(() => {});
 }
 
-/** Revokes the lease so that the key does not block other waiters. If no member is reachable, the key expires with the lease. */
+/** Revokes the lease so that the key does not block other waiters. If no member is reachable, that continues in the background. */
 function leave({ caller }: QueueParts, lease: Lease): Promise<void> {
   return new Promise((resolve) => {
     const timer = caller.ports.clock.setTimer(cleanupMs, resolve);
@@ -301,6 +306,6 @@ function leave({ caller }: QueueParts, lease: Lease): Promise<void> {
       timer.cancel();
       resolve();
     };
-    lease.revoke().then(done, done);
+    lease.end().then(done, done);
   });
 }

@@ -26,6 +26,8 @@ export interface Transport {
 export interface ClockJumps {
   /** Calls `listener` after each jump and waits for it. Returns a function that removes the listener. */
   subscribe(listener: (byMs: number) => Promise<void>): () => void;
+  /** Returns the seconds that a lease has left: -1 if it has expired, and undefined if the cluster has no leader. */
+  timeToLive?(id: bigint): number | undefined;
 }
 
 /** The clock, transport and random source that a client uses. */

@@ -8,9 +8,18 @@ import {
   checkFunction,
   checkMilliseconds,
   checkSignal,
+  isBytes,
   optionsCheck,
 } from "../arguments/index.ts";
-import { type Bytes, checkRange, type Entry, Inspectable, type KeyRange, unusedInRange } from "../kv/index.ts";
+import {
+  type Bytes,
+  checkTarget,
+  type Entry,
+  Inspectable,
+  type KeyRange,
+  type KeyTarget,
+  unusedInRange,
+} from "../kv/index.ts";
 import { Deadline, errorOf } from "../lock/index.ts";
 import {
   Backoff,
@@ -34,6 +43,10 @@ const checkOptions = optionsCheck({
   signal: checkSignal,
   timeoutMs: checkMilliseconds,
   onError: checkErrorCallback,
+  onStaleChange: (value, name) => {
+    checkFunction(value, name);
+    return value as (isStale: boolean) => void;
+  },
   keepsLastValid: checkBoolean,
 });
 
@@ -45,6 +58,8 @@ export interface MirrorOptions {
   readonly timeoutMs?: number | undefined;
   /** Called with each invalid value, each failed reload (unless a compaction or restore interrupted it), and a fatal error. */
   readonly onError?: ((error: Error) => void) | undefined;
+  /** Called with true when the mirror loses contact with the cluster, and with false when it has caught up again. */
+  readonly onStaleChange?: ((isStale: boolean) => void) | undefined;
 }
 
 /** Options of a mirror of JSON values. */
@@ -63,7 +78,7 @@ export interface MirrorChange<Item> {
 }
 
 interface MirrorRequest<Item> {
-  readonly range: KeyRange;
+  readonly range: KeyTarget;
   readonly options: JsonMirrorOptions;
   /** Converts a stored entry to an item of the mirror. Rejects if its value is invalid. */
   readonly decode: (entry: Entry) => Item | Promise<Item>;
@@ -81,11 +96,11 @@ type Update<Item> = readonly [id: string, slot: Slot<Item> | undefined];
 
 /**
  * The entries of a range, in memory and kept up to date. Its contents are always those of one revision. During an outage
- * it keeps its last contents. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
+ * it keeps its last contents, and `isStale` is true. After an error that it cannot recover from, such as `permissionDenied`, reads throw that error.
  */
 export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> {
   readonly #parts: RecipeParts;
-  readonly #request: MirrorRequest<Item>;
+  readonly #request: MirrorRequest<Item> & { readonly range: KeyRange };
   readonly #lifetime: AbortController;
   readonly #slots = new Map<string, Slot<Item>>();
   readonly #listeners = new Set<(changes: readonly MirrorChange<Item>[]) => void>();
@@ -97,11 +112,14 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   #loaded: HistoryPoint = { clusterId: 0n, revision: 0 };
   #watcher: Watcher | undefined;
   #failure: Error | undefined;
+  #isStale = false;
+  /** Cancels the catch-up that follows a reconnection. */
+  #recovery: AbortController | undefined;
 
   private constructor(parts: RecipeParts, { range, options, decode }: MirrorRequest<Item>) {
     super();
     this.#parts = parts;
-    this.#request = { range: checkRange(range, "range"), options: checkOptions(options), decode };
+    this.#request = { range: rangeOf(range), options: checkOptions(options), decode };
     this.#lifetime = lifetimeOf(parts.caller, this.#request.options.signal);
 
     parts.caller.warnings.warn(...unusedInRange(range));
@@ -137,6 +155,11 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
   get size(): number {
     this.#checkLive();
     return this.#size;
+  }
+
+  /** Whether the contents may be outdated: the mirror has lost contact with the cluster and not yet caught up, or has stopped. */
+  get isStale(): boolean {
+    return this.#isStale || this.signal.aborted;
   }
 
   /** Aborts when the mirror stops following the range: it was closed or has failed. After a failure, the reason is the error. */
@@ -276,8 +299,10 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
           await this.#load();
         }
         this.#watcher = watch(this.#request.range, { startRevision: this.#revision + 1, signal });
+        this.#watcher.onConnection = (isConnected) => this.#onConnection(isConnected);
         await this.#consume(this.#watcher, backoff);
       } catch (error) {
+        this.#onConnection(false);
         if (signal.aborted || needsReload(error)) continue;
         if (!(error instanceof EtcdError && isTransient(error))) {
           this.#failure = error as Error;
@@ -286,6 +311,37 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
         notify(this.#request.options.onError, error as Error);
       }
     }
+  }
+
+  #onConnection(isConnected: boolean): void {
+    this.#recovery?.abort();
+    if (!isConnected) return this.#setStale(true);
+    if (!this.#isStale) return;
+
+    this.#recovery = new AbortController();
+    void this.#recover(this.#recovery.signal);
+  }
+
+  /** Clears `isStale` once the resumed watch has delivered what it missed. Never rejects. */
+  async #recover(signal: AbortSignal): Promise<void> {
+    const { caller } = this.#parts;
+    const backoff = new Backoff(caller.ports.random, { minMs: 100, maxMs: 2_000 });
+    while (!signal.aborted && !this.signal.aborted) {
+      try {
+        await caller.pause(backoff.next(), this.signal);
+        await this.sync({ signal });
+        if (!signal.aborted) this.#setStale(false);
+        return;
+      } catch {
+        // The watch reports a permanent error; any other is worth another attempt.
+      }
+    }
+  }
+
+  #setStale(isStale: boolean): void {
+    if (this.#isStale === isStale || this.signal.aborted) return;
+    this.#isStale = isStale;
+    notify(this.#request.options.onStaleChange, isStale);
   }
 
   async #consume(watcher: Watcher, backoff: Backoff): Promise<void> {
@@ -361,6 +417,18 @@ export class Mirror<Item = Entry> extends Inspectable implements Iterable<Item> 
     if (changes.length === 0) return;
     for (const listener of [...this.#listeners]) notify(listener, changes);
   }
+}
+
+/** Validates a key or a range. Returns a key as the range that contains only that key. */
+function rangeOf(given: KeyTarget): KeyRange {
+  const target = checkTarget(given, "range");
+  if (typeof target !== "string" && !isBytes(target)) return target;
+
+  const key = borrowBytes(target, "key");
+  if (key.length === 0) throw new RangeError('the key must not be empty: to mirror all keys, pass { prefix: "" }');
+  const to = new Uint8Array(key.length + 1);
+  to.set(key);
+  return { from: key, to };
 }
 
 /** Compares two entries by value as well as by revision, because a restored cluster uses the same revisions for other writes. */

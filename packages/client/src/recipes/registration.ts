@@ -133,7 +133,7 @@ export class Registration<Value = Bytes> extends Inspectable {
     const { ttlSeconds = ttlSecondsDefault, timeoutMs } = this.#options;
     const options = { signal: this.#lifetime.signal, timeoutMs };
     const held = this.#lease?.isHeld === true ? this.#lease : undefined;
-    const lease = held ?? (await this.#parts.leases.grantSession(ttlSeconds, options));
+    const lease = held ?? (await this.#parts.leases.grantSession(ttlSeconds, "registration", options));
     this.#lease = lease;
 
     try {

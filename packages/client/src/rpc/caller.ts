@@ -15,7 +15,7 @@ import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 
 /** Timeout of the calls that `close` sends, so that an unreachable cluster does not delay a shutdown for long. */
-const lastCallTimeoutMs = 2_000;
+export const lastCallTimeoutMs = 2_000;
 
 /** The settings of a caller, with defaults applied. */
 export interface CallerOptions extends ConnectionSettings {
@@ -51,7 +51,8 @@ export class Caller {
     const authenticate = (name: string, password: string) => this.#authenticate(name, password);
     const credentials = new Credentials(options.identity, { authenticate, pool });
     const { clock, random } = ports;
-    this.#context = { clock, random, pool, credentials, retryTimeoutMs: options.retryTimeoutMs, underWay: new Set() };
+    const { retryTimeoutMs, keepaliveTimeoutMs } = options;
+    this.#context = { clock, random, pool, credentials, retryTimeoutMs, keepaliveTimeoutMs, underWay: new Set() };
   }
 
   /** Returns a caller with other credentials that shares this caller's connections. */
@@ -126,6 +127,19 @@ export class Caller {
       );
     });
     pool.lastCalls.add(ended);
+  }
+
+  /** Calls a unary method after `close`, over a connection of its own that ends with the call. */
+  async callAfterClose<Request, Response>(
+    method: MethodInfo<Request, Response>,
+    request: Partial<Request>,
+  ): Promise<Response> {
+    const caller = new Caller({ ...this.#options, endpoints: this.endpoints }, this.ports);
+    try {
+      return await caller.call(method, request, { timeoutMs: lastCallTimeoutMs });
+    } finally {
+      void caller.close();
+    }
   }
 
   /** Opens a streaming call that delivers its responses to a listener. */

@@ -13,6 +13,8 @@ export interface EtcdErrorOptions {
   readonly endpoint?: string | undefined;
   /** The underlying cause, such as the reason of an `AbortSignal`. */
   readonly cause?: unknown;
+  /** The error's code, if it does not follow from the status. */
+  readonly code?: ErrorCode;
   readonly compactRevision?: number;
   readonly retryAfterMs?: number | undefined;
 }
@@ -32,7 +34,7 @@ export class EtcdError extends Error {
   constructor(status: { readonly grpc: number; readonly text: string }, options: EtcdErrorOptions = {}) {
     super(status.text, options.cause === undefined ? undefined : { cause: options.cause });
     this.grpc = status.grpc;
-    this.code = codeOf(status);
+    this.code = options.code ?? codeOf(status);
     this.endpoint = options.endpoint;
     this.compactRevision = options.compactRevision;
     this.retryAfterMs = options.retryAfterMs;

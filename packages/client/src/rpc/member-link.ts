@@ -32,7 +32,7 @@ export interface MemberLinkOptions extends GrpcClientOptions {
 
 /** A gRPC client that notices when its member stops responding. */
 export class MemberLink extends GrpcClient {
-  /** Callbacks that move in-flight calls to another member, one for each call that can be moved. `failOver` runs them. */
+  /** Callbacks that move in-flight calls to another member or, for writes, limit their wait. `failOver` runs them. */
   readonly movable = new Set<() => void>();
   readonly #stream: ByteStream;
   readonly #clock: WireClock;
@@ -63,6 +63,11 @@ export class MemberLink extends GrpcClient {
   override stream(...call: Parameters<GrpcClient["stream"]>): ClientStream {
     this.#setBusy(true);
     return super.stream(...call);
+  }
+
+  /** Whether nothing at all has arrived from the member since a request was sent. */
+  get isSilent(): boolean {
+    return this.#silentSinceMs !== undefined;
   }
 
   /** Closes the link once its calls in flight have ended. */

@@ -17,6 +17,8 @@ export interface CallContext {
   readonly credentials: Credentials;
   /** How long a call without a deadline is retried. */
   readonly retryTimeoutMs: number;
+  /** How long a write without a deadline still waits at a member that was found unresponsive. */
+  readonly keepaliveTimeoutMs: number;
   /** In-flight calls, which are cancelled when the client is closed. */
   readonly underWay: Set<{ cancel(error: EtcdError): void }>;
 }
@@ -160,13 +162,31 @@ export class UnaryCall<Response> {
     client.expectResponse();
 
     // Fail over at most once: a request that is expensive enough to stall a member must not stall every member in turn.
-    if (this.#hasMoved || !isMovable(method.path)) return;
+    if (this.#hasMoved) return;
 
     this.#onMove = () => {
+      if (!isMovable(method.path)) return this.#limitWait();
       this.#hasMoved = true;
       this.#repeat();
     };
     client.movable.add(this.#onMove);
+  }
+
+  /** Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been applied. */
+  #limitWait(): void {
+    const { clock, keepaliveTimeoutMs } = this.#context;
+    const sent = this.#sent;
+    const hasDeadline = this.#dueMs !== Number.POSITIVE_INFINITY;
+    if (sent === undefined || hasDeadline || keepaliveTimeoutMs === Number.POSITIVE_INFINITY) return;
+
+    const giveUp = (): void => {
+      if (this.#sent !== sent || !sent.link.isSilent) return;
+      const text = "the member does not respond, so the request may or may not have been applied";
+      this.cancel(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: sent.connection.target.url }));
+    };
+    // Decide once pending input is read, so that a stall of this process is not mistaken for a silent member.
+    this.#timer?.cancel();
+    this.#timer = clock.setTimer(keepaliveTimeoutMs, () => clock.endOfTurn(giveUp));
   }
 
   /** Cancels the current attempt, which is not expected to get a response, and starts a new attempt. */
@@ -179,6 +199,7 @@ export class UnaryCall<Response> {
   #endAttempt(): void {
     if (this.#onMove !== undefined) this.#sent?.link.movable.delete(this.#onMove);
     this.#sent = undefined;
+    this.#timer?.cancel();
   }
 
   #succeed(message: Uint8Array): void {
@@ -221,8 +242,9 @@ export class UnaryCall<Response> {
     // does not count as time spent retrying.
     if (about.sentMs !== undefined && (this.#attemptCount === 1 || hasBlocked)) this.#startedMs = nowMs;
 
-    // A member that missed a deadline may be frozen or partitioned, so the next call tries another.
-    const isSuspect = remedy === "retry" || error.grpc === grpcCodes.deadlineExceeded;
+    // A member that missed a deadline or cannot write may be frozen or partitioned, so the next call tries another.
+    const isSuspect =
+      remedy === "retry" || error.grpc === grpcCodes.deadlineExceeded || error.grpc === grpcCodes.unavailable;
     if (isSuspect && about.connection !== undefined) pool.avoid(about.connection);
     if (remedy === "retry") pool.lastError = error;
     if (remedy === "authenticate") credentials.expire(about.token);
@@ -277,7 +299,6 @@ export class UnaryCall<Response> {
     if (this.#isSettled) return false;
     this.#isSettled = true;
     this.#endAttempt();
-    this.#timer?.cancel();
     this.#context.underWay.delete(this);
     this.#request.options.signal?.removeEventListener("abort", this.#onAbort);
     return true;

@@ -54,6 +54,11 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #end: { readonly error: EtcdError | undefined } | undefined;
   /** One-shot callbacks that run on the next event or state change. */
   #wakers: (() => void)[] = [];
+  /**
+   * Called with true whenever the watch has been established, and with false whenever it has been interrupted.
+   * @internal
+   */
+  onConnection: ((isConnected: boolean) => void) | undefined;
   readonly #onAbort = (): void => this.cancel();
 
   /** @internal */
@@ -172,10 +177,12 @@ export class Watcher implements AsyncIterableIterator<WatchEvent> {
   #start(revision: number): void {
     if (!this.#isStarted) this.#revision = revision;
     this.#isStarted = true;
+    this.onConnection?.(true);
     this.#wake();
   }
 
   #interrupt(error: EtcdError | undefined): void {
+    this.onConnection?.(false);
     if (this.#isStarted) return;
     if (error !== undefined && isStaleToken(error) && !this.#hasLoggedInAgain) this.#hasLoggedInAgain = true;
     else

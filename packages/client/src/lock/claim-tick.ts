@@ -1,0 +1,73 @@
+/**
+ * Lets one of several processes claim a tick of a schedule, by creating the key `JOB@TICK`. Unlike a lock, the key
+ * outlives the work, so a process whose clock is behind still finds it. Its lease is never renewed, and removes it.
+ */
+import { services } from "@etcd-ts/proto";
+import { checkTtl, optionsCheck } from "../arguments/index.ts";
+import { op } from "../kv/index.ts";
+import { type CallOptions, callUsage, checkCallOptions, throwAtCaller } from "../rpc/index.ts";
+import { Deadline } from "./deadline.ts";
+import { checkName, type QueueParts } from "./queue.ts";
+import { retryUnavailable } from "./retry-unavailable.ts";
+
+const ttlSecondsDefault = 3_600;
+const timeoutMsDefault = 30_000;
+const checkClaimOptions = optionsCheck({ ttlSeconds: checkTtl }, { ttl: "use ttlSeconds" });
+
+/** Options for claiming a tick. `timeoutMs` defaults to 30 s. */
+export interface ClaimOptions extends CallOptions {
+  /** How long the claim is remembered. A process that is later than this can claim the tick again. Default: 1 hour. */
+  readonly ttlSeconds?: number | undefined;
+}
+
+/** The exclusive right to run one tick of a job. It needs no release. */
+export interface TickClaim {
+  /** The key that records the claim: `JOB@TICK`. */
+  readonly key: string;
+  /** Fencing token: the key's create revision, which is greater than that of every earlier claim. */
+  readonly revision: number;
+}
+
+/** Claims a tick. Resolves to undefined if it has been claimed before, by any client. */
+export async function claimTick(
+  { caller, values, leases }: QueueParts,
+  { job, tick, options }: { readonly job: string; readonly tick: unknown; readonly options: ClaimOptions },
+): Promise<TickClaim | undefined> {
+  const key = `${checkName(job, "job")}@${checkTick(tick)}`;
+  const { ttlSeconds: ttl = ttlSecondsDefault } = checkClaimOptions(options);
+  caller.warnings.checkUnused(options, callUsage("claimTick", checkClaimOptions.names));
+
+  const deadline = new Deadline(caller.ports.clock, { timeoutMs: timeoutMsDefault, ...checkCallOptions(options) });
+  let unusedLease: bigint | undefined;
+  try {
+    const { id: lease } = await caller.call(services.Lease.LeaseGrant, { ttl }, deadline.callOptions);
+    unusedLease = lease;
+
+    const create = values
+      .if({ key, exists: false })
+      .do(op.put(key, "", { lease }))
+      .else(op.get(key));
+    const run = () => create.commit(deadline.callOptions);
+    const done = await retryUnavailable(caller, { run, signal: deadline.signal });
+
+    // An attempt whose response was lost may have created the key. The lease shows whose key it is.
+    if (!done.succeeded && done.results[0]?.lease !== lease) return undefined;
+
+    unusedLease = undefined;
+    return { key, revision: done.succeeded ? done.revision : done.results[0]!.createRevision };
+  } catch (error) {
+    return throwAtCaller(deadline.signal.aborted ? deadline.signal.reason : error);
+  } finally {
+    deadline.end();
+    // After an unknown outcome, this also frees the tick, which this process will not run.
+    if (unusedLease !== undefined) void leases.sessions.abandon(unusedLease);
+  }
+}
+
+/** Returns the name of a tick. A Date is recognized by its tag, because it may come from another realm or a fake clock. */
+function checkTick(tick: unknown): string {
+  const isDate = Object.prototype.toString.call(tick) === "[object Date]";
+  const name = isDate ? (tick as Date).toISOString() : checkName(tick, "tick");
+  if (name === "") throw new RangeError("tick must not be empty: pass the time for which the run is scheduled");
+  return name;
+}
