@@ -8,6 +8,8 @@ export interface JournalConfig {
   readonly url: string;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
+  /** The compaction policy of an embedded server without compaction flags. It applies only to a journal that such a server created. */
+  readonly defaultCompaction?: { readonly mode: "periodic"; readonly retentionMs: number };
 }
 
 /** The flags that conflict with `--journal-url`, because they request something that a journal server cannot do. */

@@ -16,6 +16,7 @@ import {
   type JournalReading,
   JournalUnavailableError,
   journalFormat,
+  type Pulse,
   type ServerRecord,
 } from "../../features/journal/index.ts";
 import type { Logger } from "../../ports/index.ts";
@@ -30,6 +31,7 @@ import {
   headOf,
   type OriginRow,
   originOf,
+  type PulseRow,
   type ReadRow,
   signed,
   unsigned,
@@ -71,7 +73,8 @@ export class PostgresJournal implements JournalDatabase {
   #bulkTimer: NodeJS.Timeout | undefined;
   #sql = statementsFor({ isPostgres: false });
   #isPostgres = false;
-  #isListening = false;
+  /** The socket of the session that listens for hints. */
+  #listening: OpenConnection["socket"] | undefined;
   #clusterId = 0n;
   /** The identity of the database that served the last read. */
   #origin: JournalOrigin | undefined;
@@ -90,7 +93,7 @@ export class PostgresJournal implements JournalDatabase {
   }
 
   get hasHints(): boolean {
-    return this.#isListening && this.#isPostgres;
+    return this.#listening?.destroyed === false && this.#isPostgres;
   }
 
   onHint(listener: Parameters<JournalDatabase["onHint"]>[0]): void {
@@ -120,14 +123,16 @@ export class PostgresJournal implements JournalDatabase {
     return headOf(row);
   }
 
-  async create({ clusterId, hash, stopReason }: Parameters<JournalDatabase["create"]>[0]): Promise<void> {
+  async create(initial: Parameters<JournalDatabase["create"]>[0]): Promise<void> {
+    const values = [journalFormat, signed(initial.clusterId), initial.hash, initial.stopReason];
     try {
       for (const statement of createTables) {
         // IF NOT EXISTS fails if another server creates the table concurrently. That server has committed by then, so retry once.
         await this.#control.query(statement).catch(() => this.#control.query(statement));
       }
       for (const statement of optional.tuning) await this.#tryOptional(statement);
-      await this.#control.query(this.#sql.createHead, [journalFormat, signed(clusterId), hash, stopReason]);
+      if (initial.compactsByDefault) await this.#tryOptional(optional.createCompactingHead, values);
+      await this.#control.query(this.#sql.createHead, values);
     } catch (error) {
       if (!hasState(error, sqlStates.noPrivilege) && !hasState(error, sqlStates.noSchema)) throw error;
       throw new JournalError(
@@ -158,6 +163,21 @@ export class PostgresJournal implements JournalDatabase {
     await this.#writer
       .query(this.#sql.probeWrite)
       .catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
+  }
+
+  async pulse({ id, session, info, ttlMs }: Omit<Heartbeat, "takesOver">): Promise<Pulse> {
+    const rows = await this.#writer
+      .query<PulseRow>(this.#sql.pulse, [signed(id), signed(session), info, ttlMs])
+      .catch(async (error) => Promise.reject(await this.#afterFailedWrite(error)));
+    const [first] = rows;
+    if (first === undefined) throw new JournalError(`the journal at ${this.location} has been deleted`);
+
+    const others = rows.flatMap((row) => {
+      if (row.other_id === null) return [];
+      const leftMs = 1000 * Number(row.left_seconds);
+      return [{ id: unsigned(row.other_id), session: unsigned(row.session), info: row.info, leftMs }];
+    });
+    return { head: headOf(first), instance: first.instance ?? undefined, others: first.has_row ? others : undefined };
   }
 
   async read(afterIndex: number): Promise<JournalReading> {
@@ -305,8 +325,8 @@ export class PostgresJournal implements JournalDatabase {
     return error;
   }
 
-  async #listen({ client, hasSession }: OpenConnection): Promise<void> {
-    this.#isListening = false;
+  async #listen({ client, socket, hasSession }: OpenConnection): Promise<void> {
+    this.#listening = undefined;
     if (!hasSession) return;
 
     client.on("notification", ({ payload = "" }) => {
@@ -315,9 +335,9 @@ export class PostgresJournal implements JournalDatabase {
       this.#onHint({ writer: unsigned(writer), index: Number(index) });
     });
     await client.query(optional.planReadsOnce.text).catch(() => {});
-    this.#isListening = await client.query(`LISTEN ${hintChannel}`).then(
-      () => true,
-      () => false,
+    this.#listening = await client.query(`LISTEN ${hintChannel}`).then(
+      () => socket,
+      () => undefined,
     );
   }
 

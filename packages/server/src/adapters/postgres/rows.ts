@@ -21,6 +21,18 @@ export interface HeadRow extends BatchRow {
   readonly checkpoint_bytes: string;
   readonly appended_bytes: string;
   readonly read_only: string;
+  /** Missing in tables that were created without this column. */
+  readonly compacts_by_default?: boolean | null;
+}
+
+/** The row of `etcd_head` joined with the row of another live server. That server's columns are null if there is none. */
+export interface PulseRow extends HeadRow {
+  readonly instance: string | null;
+  readonly has_row: boolean;
+  readonly other_id: string | null;
+  readonly session: string;
+  readonly info: string;
+  readonly left_seconds: string;
 }
 
 /** The row of `etcd_head` joined with one row of `etcd_batches`. The batch's columns are null if there is no batch to read. */
@@ -78,5 +90,6 @@ export function headOf(row: HeadRow): JournalHead {
     checkpoint: checkpoint.id === 0 ? undefined : checkpoint,
     appendedBytes: Number(row.appended_bytes),
     stopReason: row.stop_reason ?? undefined,
+    ...(row.compacts_by_default === true && { compactsByDefault: true }),
   };
 }

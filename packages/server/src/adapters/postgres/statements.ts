@@ -25,7 +25,8 @@ export const createTables = [
     trimmed_index bigint NOT NULL DEFAULT 0, draft_id bigint NOT NULL DEFAULT 0, checkpoint_id bigint NOT NULL DEFAULT 0,
     checkpoint_index bigint NOT NULL DEFAULT 0, checkpoint_chunks bigint NOT NULL DEFAULT 0, checkpoint_bytes bigint NOT NULL DEFAULT 0,
     term bigint NOT NULL DEFAULT 0, holder bigint NOT NULL DEFAULT 0,
-    last_index bigint NOT NULL DEFAULT 0, appended_bytes bigint NOT NULL DEFAULT 0, hash bytea NOT NULL)`,
+    last_index bigint NOT NULL DEFAULT 0, appended_bytes bigint NOT NULL DEFAULT 0, hash bytea NOT NULL,
+    compacts_by_default boolean)`,
 ].map((text): Statement => ({ text }));
 
 /** The NOTIFY channel for hints that a batch was appended. Their payload is `cluster:writer:index`. */
@@ -79,6 +80,7 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
       text: `WITH head AS (UPDATE etcd_head SET format = format WHERE id = 1 AND ${bounded})
       INSERT INTO etcd_batches (last_index) SELECT 0 WHERE false`,
     },
+    pulse: pulseStatement({ bounded, instance }),
     instance: { text: `SELECT ${instance} AS instance FROM etcd_head head` },
     head: { text: "SELECT *, current_setting('transaction_read_only') AS read_only FROM etcd_head WHERE id = 1" },
     read: {
@@ -113,6 +115,27 @@ export function statementsFor({ isPostgres }: { readonly isPostgres: boolean }) 
     },
     ...checkpointStatements(bounded),
   } satisfies Record<string, Statement>;
+}
+
+/**
+ * Returns the statement that combines `probeWrite`, a heartbeat and a read of the head. It locks the server's row only after the
+ * head, so that the server's heartbeats get through while it waits. It returns a row for each other live server, or one without.
+ */
+function pulseStatement({ bounded, instance }: { readonly bounded: string; readonly instance: string }): Statement {
+  return {
+    name: "etcd_pulse",
+    text: `WITH probed AS (
+        UPDATE etcd_head head SET format = format WHERE id = 1 AND ${bounded} RETURNING head.*, ${instance} AS instance),
+      nothing AS (INSERT INTO etcd_batches (last_index) SELECT 0 WHERE false),
+      own AS (
+        UPDATE etcd_servers
+        SET expires_at = greatest(expires_at, now() + $4::bigint * interval '1 millisecond'),
+          info = CASE WHEN expires_at > now() + $4::bigint * interval '1 millisecond' THEN info ELSE $3::text END
+        WHERE id = $1::bigint AND session = $2::bigint AND EXISTS (SELECT 1 FROM probed) RETURNING id)
+      SELECT probed.*, EXISTS (SELECT 1 FROM own) AS has_row, other.id AS other_id, other.session, other.info,
+        extract(epoch FROM other.expires_at - now()) AS left_seconds
+      FROM probed LEFT JOIN etcd_servers other ON other.id <> $1::bigint AND other.expires_at > now()`,
+  };
 }
 
 function checkpointStatements(bounded: string) {
@@ -164,6 +187,11 @@ export const optional = {
     text: `SELECT concat_ws('/', system_identifier, pg_database.oid, head.tableoid) AS tables, ${instanceOfHead} AS instance,
         left(pg_walfile_name(pg_current_wal_lsn()), 8) AS timeline, extract(epoch FROM pg_postmaster_start_time()) AS started
       FROM pg_control_system(), pg_database, etcd_head head WHERE datname = current_database()`,
+  },
+  /** Like `createHead`, and records that the journal compacts by default. It fails if the table lacks that column. */
+  createCompactingHead: {
+    text: `INSERT INTO etcd_head (id, format, cluster_id, hash, stop_reason, compacts_by_default)
+      VALUES (1, $1, $2, $3, $4, true) ON CONFLICT (id) DO NOTHING`,
   },
   awaitedStandbys: {
     text: "SELECT current_setting('synchronous_standby_names') AS names FROM pg_stat_activity WHERE wait_event = 'SyncRep' LIMIT 1",

@@ -21,7 +21,7 @@ export const noPeers: PeerSide = {
 
 /** Starts a member on the configured journal. */
 export async function startOnJournal(
-  { url, checkpointIntervalMs }: JournalConfig,
+  { url, ...settings }: JournalConfig,
   {
     ports,
     options,
@@ -29,5 +29,5 @@ export async function startOnJournal(
   }: { readonly ports: FullMemberPorts; readonly options: MemberOptions; onFatal(error: Error): void },
 ): Promise<FullMember> {
   const database = new PostgresJournal(url, ports);
-  return startJournalMember(ports, options, { database, openDigest: openSha256, checkpointIntervalMs, onFatal });
+  return startJournalMember(ports, options, { ...settings, database, openDigest: openSha256, onFatal });
 }

@@ -39,6 +39,8 @@ export interface JournalHead extends JournalPosition, JournalTerm {
   readonly appendedBytes: number;
   /** Why the journal was stopped. If it is set, no server may use the journal, and nothing can be appended. */
   readonly stopReason: string | undefined;
+  /** True if the journal was created by an embedded server that compacts the key history by default. */
+  readonly compactsByDefault?: true;
 }
 
 /**
@@ -114,6 +116,15 @@ export interface Heartbeat extends ServerRecord {
   readonly takesOver: boolean;
 }
 
+/** The result of a pulse: what a heartbeat and a read without batches would have returned. */
+export interface Pulse {
+  readonly head: JournalHead;
+  /** The `instance` of the database's `JournalOrigin`; undefined if the database cannot identify itself. */
+  readonly instance: string | undefined;
+  /** The other live servers, with the time until their rows expire. Undefined if this session has no row to renew. */
+  readonly others: readonly (ServerRecord & { readonly leftMs: number })[] | undefined;
+}
+
 /** Identifies a checkpoint that is being written. It is fenced: a later term or draft invalidates it. */
 export interface CheckpointDraft {
   readonly clusterId: bigint;
@@ -141,10 +152,15 @@ export interface JournalDatabase {
   /** Returns the head, or undefined if the database holds no journal. Checks that this server has the privileges it needs. */
   open(): Promise<JournalHead | undefined>;
   /** Creates an empty journal unless one exists. Concurrent calls are safe: only the first takes effect. */
-  create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason">): Promise<void>;
+  create(initial: Pick<JournalHead, "clusterId" | "hash" | "stopReason" | "compactsByDefault">): Promise<void>;
   append(request: AppendRequest): Promise<AppendResult>;
   /** Commits a write that changes nothing, over the connection and with the privileges and durability of an append. */
   probeWrite(): Promise<void>;
+  /**
+   * Does all the periodic work of an idle server in one transaction: commits as `probeWrite` does, renews this session's
+   * row, and returns the head. It never creates a row or shortens its life, so a late pulse is harmless.
+   */
+  pulse(heartbeat: Omit<Heartbeat, "takesOver">): Promise<Pulse>;
   read(afterIndex: number): Promise<JournalReading>;
   /** Stops the journal by setting its stop reason, unless it already has one. */
   stopJournal(clusterId: bigint, reason: string): Promise<void>;

@@ -14,6 +14,7 @@ export {
   type JournalTerm,
   JournalUnavailableError,
   journalFormat,
+  type Pulse,
   type ServerRecord,
   type StoredBatch,
 } from "./database.ts";

@@ -6,7 +6,8 @@
  * While a large entry is applied in slices, later entries queue up. Messages and term changes are handled ahead of that queue, as
  * they are under Raft.
  *
- * The journal is polled on every tick. Between ticks, `PollSchedule` chooses between change hints and extra polls.
+ * The journal is polled on every tick, unless hints report changes and a recent read or pulse has shown that none was missed.
+ * Between ticks, `PollSchedule` chooses between change hints and extra polls.
  */
 
 import { type Entry, EntryType, emptyConfState, noBytes, noNode, type ProposeResult } from "@etcd-ts/raft";
@@ -22,7 +23,7 @@ import type { OpenDigest } from "../../ports/index.ts";
 import type { WantedEntries } from "../../storage/wal/index.ts";
 import { Appender } from "./appender.ts";
 import { decodeBatch, initialHash, recordKinds } from "./batch.ts";
-import type { JournalDatabase, JournalHead, JournalPosition, JournalUnavailableError } from "./database.ts";
+import type { JournalDatabase, JournalHead, JournalPosition, JournalUnavailableError, Pulse } from "./database.ts";
 import { JournalLeader } from "./journal-leader.ts";
 import type { JournalMetrics } from "./journal-metrics.ts";
 import { PollSchedule } from "./poll-schedule.ts";
@@ -55,6 +56,14 @@ export function livenessMs({ electionMs }: { readonly electionMs: number }): num
   return 2 * electionMs;
 }
 
+/**
+ * Returns how long a pulse stands in for heartbeats and polls. That is a little longer than the time between two pulses, so
+ * the separate statements resume as soon as one is late.
+ */
+export function pulseValidityMs(options: { readonly electionMs: number }): number {
+  return 0.35 * livenessMs(options);
+}
+
 /** Dependencies and callbacks of `JournalLog`. */
 export interface JournalLogParts {
   readonly local: LocalState;
@@ -65,6 +74,8 @@ export interface JournalLogParts {
   readonly head: JournalHead;
   /** Returns the number of live servers, including this one. */
   serverCount(): number;
+  /** Sends a pulse. Returns undefined, and sends nothing, if this server needs separate heartbeats at the moment. */
+  pulse(): Promise<Pulse> | undefined;
   /**
    * Receives a message that a server wrote to the journal. The entries before it have been applied, unless a large entry is
    * delaying them.
@@ -143,6 +154,7 @@ export class JournalLog implements ReplicatedLog {
       onCommitDue: (committed) => void state.lessor.clock.during(committed),
       isAppending: () => !this.#appender.isIdle,
       appendEmptyEntry: () => this.propose([noBytes]),
+      probeWrite: () => this.#probeWrite(),
     });
     this.#appender = new Appender({
       ...shared,
@@ -188,6 +200,15 @@ export class JournalLog implements ReplicatedLog {
   /** Whether this server has committed to the journal within the timeout. If not, it reports no leader and does not act as leader. */
   get isWritable(): boolean {
     return this.#writes.isWritable;
+  }
+
+  /** Whether half of the timeout has passed without a read or without a commit, so that this server may soon lose contact. */
+  get isLate(): boolean {
+    return Math.max(this.#contactAgeMs, this.#writes.silenceMs) > livenessMs(this.#parts.local.options) / 2;
+  }
+
+  get #contactAgeMs(): number {
+    return this.#parts.local.ports.clock.nowMs() - this.#contactMs;
   }
 
   get #consumer(): LogConsumer {
@@ -262,7 +283,11 @@ export class JournalLog implements ReplicatedLog {
     if (this.#isStopped) return;
     this.#checkContact();
     this.#writes.probe();
-    this.#tail.poll();
+
+    const { database, local } = this.#parts;
+    const isUpToDate =
+      this.leader.isCurrent && this.#tail.isSettled && this.#contactAgeMs < pulseValidityMs(local.options);
+    if (!database.hasHints || !isUpToDate) this.#tail.poll();
   }
 
   stop(): void {
@@ -300,9 +325,17 @@ export class JournalLog implements ReplicatedLog {
     log.warn("journal operation failed; retrying", { journal: database.location, error: error.message });
   }
 
+  async #probeWrite(): Promise<void> {
+    const { database, local, pulse } = this.#parts;
+    const askedMs = local.ports.clock.nowMs();
+    const pulsing = pulse();
+
+    if (pulsing === undefined) await database.probeWrite();
+    else this.#tail.confirm(await pulsing, askedMs);
+  }
+
   #checkContact(): void {
-    const { ports, options } = this.#parts.local;
-    const hasContact = ports.clock.nowMs() - this.#contactMs <= livenessMs(options) && this.isWritable;
+    const hasContact = this.#contactAgeMs <= livenessMs(this.#parts.local.options) && this.isWritable;
     if (this.leader.isCurrent && !hasContact) this.#lose();
   }
 

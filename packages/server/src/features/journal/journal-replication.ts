@@ -62,6 +62,7 @@ export function journalReplication(resources: JournalResources): CreateReplicati
     const journal = new JournalLog({
       ...inputs,
       serverCount: () => peers.servers.others.size + 1,
+      pulse: () => peers.servers.pulse(),
       onMessage: (data) => peers.mailbox.receive(data),
     });
     return {

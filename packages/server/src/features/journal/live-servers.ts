@@ -3,6 +3,9 @@
  * servers never compare their own clocks. When the leader's row has expired, or says that the leader has lost contact with the
  * journal, every server that has caught up claims the next term, and the first claim to commit wins.
  *
+ * An idle server renews its row with the pulses that also probe the journal. Heartbeats, which wait for neither the journal's lock
+ * nor a standby, resume when a pulse is late, and when the leader may be about to fail.
+ *
  * A server also announces in the journal that it has become ready or is leaving, so that a linearizable member list is current.
  */
 
@@ -10,8 +13,14 @@ import type { MemberCore } from "../../member/index.ts";
 import type { Timer } from "../../ports/index.ts";
 import { kindsOf } from "../../state/apply/index.ts";
 import { formatId } from "../../state/membership/index.ts";
-import { type JournalDatabase, JournalError, JournalUnavailableError } from "./database.ts";
-import type { JournalLog } from "./journal-log.ts";
+import {
+  type JournalDatabase,
+  JournalError,
+  JournalUnavailableError,
+  type Pulse,
+  type ServerRecord,
+} from "./database.ts";
+import { type JournalLog, pulseValidityMs } from "./journal-log.ts";
 import type { LiveMembership } from "./live-membership.ts";
 
 /** The number of heartbeats per TTL of a server's database row. */
@@ -27,6 +36,8 @@ export interface ServerInfo {
    * failing.
    */
   readonly isBehind?: boolean;
+  /** True while the server's reads or commits are overdue, so that it may soon be behind. */
+  readonly isLate?: boolean;
   readonly version: string;
   /** The kinds of extension entries that the server can apply. */
   readonly extensions: readonly string[];
@@ -55,6 +66,8 @@ export class LiveServers {
   #others = new Map<bigint, ServerInfo>();
   #clientUrls: readonly string[] | undefined;
   #announcementCount = 0;
+  /** Counts the starts and ends of heartbeats, so it is odd while one is in progress. */
+  #beatPhase = 0;
   /** The time of this process's last heartbeat with `takesOver`; undefined if the next heartbeat must take over the row. */
   #tookOverMs: number | undefined;
   #isStopped = false;
@@ -78,6 +91,22 @@ export class LiveServers {
   beat(): Promise<boolean> {
     this.#beating = this.#beating.then(() => this.#beatOnce());
     return this.#beating;
+  }
+
+  /** Sends a pulse in place of the next heartbeats. Returns undefined unless this server is a member and has a leader. */
+  pulse(): Promise<Pulse> | undefined {
+    const { core, database, journal, session, ttlMs } = this.#parts;
+    if (this.#isStopped || this.#clientUrls === undefined || journal.leader.id === 0n) return undefined;
+
+    const announcementCount = this.#announcementCount;
+    const beatPhase = this.#beatPhase;
+    const heartbeat = { id: core.local.memberId, session, info: JSON.stringify(this.#self()), ttlMs };
+    return database.pulse(heartbeat).then((pulse) => {
+      // A heartbeat or an announcement during the pulse may have brought newer rows.
+      const isNewest = announcementCount === this.#announcementCount && beatPhase === this.#beatPhase;
+      if (isNewest && beatPhase % 2 === 0 && !this.#isStopped) this.#onPulse(pulse);
+      return pulse;
+    });
   }
 
   /** Lists this server as a member. Resolves with false if the database was unavailable. */
@@ -112,15 +141,37 @@ export class LiveServers {
     if (body.length === 0) this.#others.delete(from);
     else this.#others.set(from, JSON.parse(new TextDecoder().decode(body)) as ServerInfo);
     this.#updateMembership();
+
+    if (body.length === 0 && from === this.#parts.journal.leader.id) void this.beat();
+  }
+
+  /** Postpones the next heartbeat if the leader is healthy, and otherwise sends it now: only heartbeats lead to a claim. */
+  #onPulse({ others }: Pulse): void {
+    const { core, journal, ttlMs } = this.#parts;
+    if (others === undefined) return void this.beat();
+
+    this.#others = infosOf(others);
+    this.#updateMembership();
+
+    const { id, isSelf } = journal.leader;
+    const leftMs = others.find((row) => row.id === id)?.leftMs ?? 0;
+    const { isBehind = false, isLate = false } = this.#others.get(id) ?? {};
+    if (isSelf || (leftMs > ttlMs / 2 && !isBehind && !isLate)) this.#beatAfter(pulseValidityMs(core.local.options));
+    else void this.beat();
+  }
+
+  #beatAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    this.#timer = this.#parts.core.local.ports.clock.setTimer(delayMs, () => void this.beat());
   }
 
   async #beatOnce(): Promise<boolean> {
-    const { clock } = this.#parts.core.local.ports;
     const { core, ttlMs, journal } = this.#parts;
     const { events } = core.local;
     if (this.#isStopped) return false;
 
     this.#timer?.cancel();
+    this.#beatPhase++;
     try {
       await this.#exchange();
       return true;
@@ -130,7 +181,8 @@ export class LiveServers {
       else events.failed.emit(error as Error);
       return false;
     } finally {
-      if (!this.#isStopped) this.#timer = clock.setTimer(ttlMs / heartbeatsPerTtl, () => void this.beat());
+      this.#beatPhase++;
+      if (!this.#isStopped) this.#beatAfter(ttlMs / heartbeatsPerTtl);
     }
   }
 
@@ -148,7 +200,7 @@ export class LiveServers {
     if (takesOver) this.#tookOverMs = clock.nowMs();
     if (rows === "taken") return this.#onTaken();
 
-    const others = new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
+    const others = infosOf(rows);
     // Ignore the rows if an announcement arrived during the query, because they may be older than that announcement.
     if (announcementCount === this.#announcementCount) {
       this.#others = others;
@@ -178,7 +230,12 @@ export class LiveServers {
 
   #self(): ServerInfo {
     const { core, journal } = this.#parts;
-    return { ...describe(core), clientUrls: this.#clientUrls, isBehind: !journal.leader.isCurrent };
+    return {
+      ...describe(core),
+      clientUrls: this.#clientUrls,
+      isBehind: !journal.leader.isCurrent,
+      isLate: journal.isLate,
+    };
   }
 
   #updateMembership(): void {
@@ -197,6 +254,10 @@ export class LiveServers {
     if (members !== before && members.length !== before.length && before.length > 0)
       log.info("live servers changed", { servers: members.map(({ id, name }) => `${name} (${formatId(id)})`) });
   }
+}
+
+function infosOf(rows: readonly ServerRecord[]): Map<bigint, ServerInfo> {
+  return new Map(rows.map((row) => [row.id, JSON.parse(row.info) as ServerInfo]));
 }
 
 function describe(core: MemberCore): ServerInfo {

@@ -1,5 +1,5 @@
 /**
- * Decides how a server learns of other servers' batches between its ticks, each of which reads the journal anyway.
+ * Decides how a server learns of other servers' batches between its periodic reads and pulses.
  *
  * With up to `hintedServersMax` servers, every commit sends a hint (a notification through the database). That costs the database
  * one wake-up and one read per commit and server. So in a larger cluster, the servers poll while the journal changes, at a bounded

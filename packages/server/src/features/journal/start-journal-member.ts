@@ -44,6 +44,8 @@ export interface JournalStart {
   readonly openDigest: OpenDigest;
   /** The minimum time between two checkpoints. */
   readonly checkpointIntervalMs: number;
+  /** The compaction policy to use if this server creates the journal, or if one with a default policy did. */
+  readonly defaultCompaction?: MemberOptions["autoCompaction"] | undefined;
   onFatal(error: Error): void;
 }
 
@@ -86,8 +88,9 @@ export async function startJournalServer<Created extends Member>(
 
     // etcd's request IDs have only 16 bits of the member ID, too few for many servers, so start from 56 random bits.
     const ids = new RequestIds({ memberId: random.uint64(), wallMs: clock.wallMs() + random.below(2 ** 32) * 128 });
+    const autoCompaction = (head.compactsByDefault && start.defaultCompaction) ?? options.autoCompaction;
     member = create(
-      { ports, options, identity, lock, state, ids, onFatal, onRemoved: () => {} },
+      { ports, options: { ...options, autoCompaction }, identity, lock, state, ids, onFatal, onRemoved: () => {} },
       journalReplication({ ...start, head, membership }),
     );
     member.run();
@@ -131,7 +134,8 @@ async function openJournal(starting: Starting, kept: Identity | undefined): Prom
     }
 
     const clusterId = randomId(ports.random);
-    await database.create({ clusterId, hash: initialHash(openDigest, clusterId), stopReason: undefined });
+    const initial = { clusterId, hash: initialHash(openDigest, clusterId), stopReason: undefined };
+    await database.create(starting.defaultCompaction === undefined ? initial : { ...initial, compactsByDefault: true });
     head = await database.open();
     if (head?.clusterId === clusterId) ports.log.info("created a new journal", { journal: location });
   }

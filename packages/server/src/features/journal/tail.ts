@@ -18,6 +18,8 @@ import {
   type JournalReading,
   type JournalTerm,
   JournalUnavailableError,
+  journalFormat,
+  type Pulse,
   type StoredBatch,
 } from "./database.ts";
 import { checkHead, stoppedError } from "./head-check.ts";
@@ -44,7 +46,7 @@ export interface TailParts {
   deliver(batches: readonly VerifiedBatch[]): void;
   /** Replaces the state with the head's checkpoint and returns its position. A `JournalUnavailableError` causes a retry. */
   loadCheckpoint(head: JournalHead): Promise<JournalPosition>;
-  /** Called after each successful read, when its batches have been delivered. The read was sent at `askedMs`. */
+  /** Called after each successful read or `confirm`, when its batches have been delivered. The read was sent at `askedMs`. */
   onHead(head: JournalHead, askedMs: number): void;
   onUnavailable(error: JournalUnavailableError): void;
   onFatal(error: Error): void;
@@ -65,6 +67,7 @@ export class Tail {
   #isWanted = false;
   #running: Promise<void> | undefined;
   #isLoading = false;
+  #hasReadFailed = false;
   #isStopped = false;
 
   constructor(parts: TailParts, position: JournalPosition) {
@@ -86,6 +89,11 @@ export class Tail {
   /** The database instance that was last verified to contain everything delivered so far. The batches being delivered come from it. */
   get origin(): JournalOrigin | undefined {
     return this.#origin;
+  }
+
+  /** Whether the last read succeeded, and no other is in progress or wanted. */
+  get isSettled(): boolean {
+    return this.#running === undefined && !this.#isWanted && !this.#hasReadFailed;
   }
 
   /** Starts a read of the journal. If a read is in progress, another one follows it. */
@@ -112,6 +120,20 @@ export class Tail {
   }
 
   /**
+   * Takes a pulse that was sent at `askedMs` in place of a read, if it shows that a read would have found nothing new.
+   * Otherwise calls `poll`, so that only reads deliver batches and detect lost entries.
+   */
+  confirm({ head, instance }: Pulse, askedMs: number): void {
+    if (this.#isStopped) return;
+
+    const isSameJournal = instance === this.#origin?.instance && head.clusterId === this.#parts.clusterId;
+    const isUsable = head.format === journalFormat && head.stopReason === undefined;
+    const isAtHead = head.index === this.#position.index && equalBytes(head.hash, this.#position.hash);
+    if (this.isSettled && isSameJournal && isUsable && isAtHead) this.#parts.onHead(head, askedMs);
+    else this.poll();
+  }
+
+  /**
    * Stops reading the journal permanently. Nothing more is delivered, but a checkpoint that is being loaded may still replace the
    * state.
    */
@@ -128,7 +150,9 @@ export class Tail {
     try {
       do await this.#readOnce();
       while (this.#isWanted && !this.#isStopped && !this.#parts.isPaused());
+      this.#hasReadFailed = false;
     } catch (error) {
+      this.#hasReadFailed = true;
       if (!this.#isStopped) await this.#report(error as Error);
     }
     this.#running = undefined;

@@ -5,19 +5,20 @@
  */
 
 import type { Clock } from "../../ports/index.ts";
-import { type JournalDatabase, JournalUnavailableError } from "./database.ts";
+import { JournalUnavailableError } from "./database.ts";
 
 /** The number of probes that an idle server sends per timeout. */
 const probesPerTimeout = 4;
 
 /** Dependencies and callbacks of `WriteMonitor`. */
 export interface WriteMonitorParts {
-  readonly database: JournalDatabase;
   readonly clock: Clock;
   /** The time without a commit after which the server counts as unable to write. */
   readonly timeoutMs: number;
   isAppending(): boolean;
   appendEmptyEntry(): void;
+  /** Commits a write that adds no entry. */
+  probeWrite(): Promise<void>;
   /** Called when this server has not committed for a probe interval. `committed` resolves at its next commit. */
   onCommitDue(committed: Promise<void>): void;
   onUnavailable(error: JournalUnavailableError): void;
@@ -39,7 +40,12 @@ export class WriteMonitor {
 
   /** Whether this server has committed within the timeout. */
   get isWritable(): boolean {
-    return this.#parts.clock.nowMs() - this.#committedMs <= this.#parts.timeoutMs;
+    return this.silenceMs <= this.#parts.timeoutMs;
+  }
+
+  /** The time since this server last committed. */
+  get silenceMs(): number {
+    return this.#parts.clock.nowMs() - this.#committedMs;
   }
 
   /** Records that an append has been committed or abandoned. */
@@ -53,9 +59,8 @@ export class WriteMonitor {
 
   /** Sends a probe if one is due. Call it periodically. */
   probe(): void {
-    const { database, clock, timeoutMs, isAppending, appendEmptyEntry, onCommitDue, onUnavailable, onFatal } =
-      this.#parts;
-    if (clock.nowMs() - this.#committedMs < timeoutMs / probesPerTimeout) return;
+    const { probeWrite, timeoutMs, isAppending, appendEmptyEntry, onCommitDue, onUnavailable, onFatal } = this.#parts;
+    if (this.silenceMs < timeoutMs / probesPerTimeout) return;
 
     if (this.#onCommit === undefined)
       onCommitDue(
@@ -69,8 +74,7 @@ export class WriteMonitor {
     if (this.#hasAppendFailed) return appendEmptyEntry();
 
     this.#isProbing = true;
-    void database
-      .probeWrite()
+    void probeWrite()
       .then(
         () => this.onAppend(true),
         (error) => (error instanceof JournalUnavailableError ? onUnavailable(error) : onFatal(error)),

@@ -16,7 +16,10 @@ test("a leader that sends heartbeats but cannot read the journal is replaced", a
   await cluster.run(other);
   await cluster.until(() => other.member!.leaderId === leader.member!.memberId);
   connect.mock.calls[0]!.result!.read = () => new Promise(() => {});
-  await cluster.until(() => other.member!.isLeader);
+
+  // A new server announces itself in the journal, which gives the leader something to read.
+  await cluster.run(cluster.add("c"));
+  await cluster.until(() => !leader.member!.isLeader && other.member!.leaderId !== leader.member!.memberId);
 });
 
 test("the journal position in the backend does not advance if applying a batch of entries throws", async (t) => {
@@ -52,12 +55,12 @@ test("an idle leader that cannot write to the journal is replaced, and reports n
   await cluster.finish(other.published());
   const fail = () => Promise.reject(new JournalUnavailableError("password authentication failed"));
   const database = connect.mock.calls[0]!.result!;
-  const { append, probeWrite } = database;
-  Object.assign(database, { append: fail, probeWrite: fail });
+  const { append, probeWrite, pulse } = database;
+  Object.assign(database, { append: fail, probeWrite: fail, pulse: fail });
   await cluster.until(() => other.isLeader);
   await cluster.pass(10_000);
   assert.equal(leader.leaderId, 0n);
-  Object.assign(database, { append, probeWrite });
+  Object.assign(database, { append, probeWrite, pulse });
   await cluster.until(() => leader.leaderId === other.memberId);
 });
 
@@ -86,5 +89,23 @@ for (const [what, origin, isStopped] of [
     Object.assign(journal, { tables: dump, origin: { ...journal.origin, ...origin } });
     await cluster.until(() => host.ends.length > 0);
     assert.equal(journal.tables.head!.stopReason !== undefined, isStopped);
+  });
+}
+
+for (const isCreator of [true, false]) {
+  test(`a default compaction policy ${isCreator ? "applies" : "does not apply"} if the journal was created ${isCreator ? "with" : "without"} one`, async (t) => {
+    const cluster = new FakeJournalCluster();
+    const policy = { mode: "periodic", retentionMs: 1_000 } as const;
+    cluster.defaultCompaction = isCreator ? policy : undefined;
+    const first = await cluster.run(cluster.add("a"));
+    await cluster.finish(first.stop());
+
+    const info = t.mock.method(cluster.log, "info");
+    cluster.defaultCompaction = policy;
+    await cluster.run(cluster.add("b"));
+    await cluster.elapse(5_000);
+
+    const messages = info.mock.calls.map((call) => call.arguments[0]);
+    assert.equal(messages.includes("completed auto periodic compaction"), isCreator);
   });
 }

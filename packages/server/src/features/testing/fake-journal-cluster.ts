@@ -11,11 +11,18 @@ import { type ClusterHost, FakeCluster } from "./fake-cluster.ts";
 /** A `FakeCluster` whose log is a journal. A database operation and its response take a millisecond each. */
 export class FakeJournalCluster extends FakeCluster {
   readonly journal = new MemoryJournal({ clock: this.clock, openDigest: openSha256 });
+  /** The default compaction policy of the servers that start from now on. */
+  defaultCompaction: MemberOptions["autoCompaction"] | undefined;
   readonly #options: Partial<MemberOptions>;
 
   constructor(options: Partial<MemberOptions> = {}) {
     super(options);
     this.#options = options;
+  }
+
+  /** Advances time in small steps, so that the database responds meanwhile. */
+  async elapse(byMs: number): Promise<void> {
+    for (let passedMs = 0; passedMs < byMs; passedMs += 5) await this.pass(5);
   }
 
   override async run(host: ClusterHost): Promise<FullMember> {
@@ -37,6 +44,7 @@ export class FakeJournalCluster extends FakeCluster {
         database: this.journal.connect({ carry, carryHint: (deliver) => clock.setTimer(1, deliver) }),
         openDigest: openSha256,
         checkpointIntervalMs: 0,
+        defaultCompaction: this.defaultCompaction,
         onFatal: (error) => host.ends.push(error.message),
       },
     );

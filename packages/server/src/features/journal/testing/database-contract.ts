@@ -154,6 +154,23 @@ const checks: Record<string, (fixture: Fixture) => Promise<void>> = {
     assert.deepEqual((await one.read(4)).head.checkpoint, second.checkpoint);
   },
 
+  "a pulse returns the head and the other servers, and only extends the life of its own row": async (fixture) => {
+    const { one, other, batch } = fixture;
+    const first = { id: holder, session: clusterId, info: "first" };
+    const second = { id: 2n, session: 2n, info: "second", ttlMs: 600_000, takesOver: false };
+    await one.append(batch(1));
+    const { head, origin } = await one.read(0);
+    assert.deepEqual(await one.pulse({ ...first, ttlMs: 1 }), { head, instance: origin?.instance, others: undefined });
+
+    await one.heartbeat({ ...first, ttlMs: 0, takesOver: false });
+    assert.deepEqual((await one.pulse({ ...first, info: "renewed", ttlMs: 600_000 })).others, []);
+    assert.equal((await one.pulse({ ...first, session: 9n, ttlMs: 600_000 })).others, undefined);
+    assert.deepEqual(await other.heartbeat(second), [{ ...first, info: "renewed" }]);
+
+    const [seen] = (await other.pulse(second)).others ?? [];
+    assert.deepEqual([seen?.id, Math.round((seen?.leftMs ?? 0) / 100_000)], [holder, 6]);
+  },
+
   "heartbeats list the other live servers and detect a second process": async ({ one, other }) => {
     const first = { id: holder, session: clusterId, info: "ü" };
     const second = { id: 2n, session: 2n, info: "", ttlMs: 0, takesOver: false };

@@ -14,6 +14,7 @@ import {
   type JournalReading,
   JournalUnavailableError,
   journalFormat,
+  type Pulse,
   type ServerRecord,
   type StoredBatch,
 } from "../database.ts";
@@ -78,6 +79,7 @@ export class MemoryJournal {
       },
       read: (afterIndex) => carry(() => this.#read(afterIndex)),
       probeWrite: () => carry(() => {}),
+      pulse: (heartbeat) => carry(() => this.#pulse(heartbeat)),
       stopJournal: (clusterId, reason) => carry(() => this.#stop(clusterId, reason)),
       heartbeat: (heartbeat) => carry(() => this.#heartbeat(heartbeat)),
       removeServers: (self) => carry(() => this.#removeServers(self)),
@@ -150,6 +152,19 @@ export class MemoryJournal {
     const others = servers.filter(({ id }) => id !== own.id);
     this.tables.servers = [...others, { ...own, expiresMs: nowMs + ttlMs }];
     return others.filter(({ expiresMs }) => expiresMs > nowMs).map(({ id, session, info }) => ({ id, session, info }));
+  }
+
+  #pulse({ ttlMs, ...own }: Omit<Heartbeat, "takesOver">): Pulse {
+    const nowMs = this.#clock.nowMs();
+    const reading = { head: this.#head, instance: this.#origin.instance };
+    const hasRow = this.tables.servers.some(({ id, session }) => id === own.id && session === own.session);
+    if (!hasRow) return { ...reading, others: undefined };
+
+    this.#heartbeat({ ...own, ttlMs, takesOver: false });
+    const others = this.tables.servers
+      .filter(({ id, expiresMs }) => id !== own.id && expiresMs > nowMs)
+      .map(({ expiresMs, ...row }) => ({ ...row, leftMs: expiresMs - nowMs }));
+    return { ...reading, others };
   }
 
   #removeServers(self: Pick<ServerRecord, "id" | "session"> | undefined): void {
