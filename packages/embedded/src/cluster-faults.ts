@@ -22,6 +22,8 @@ export class ClusterFaults {
   /** The leader that a quorum of connected members follows. An isolated member may still consider itself the leader. */
   get leader(): RestartableMember | undefined {
     const running = this.#connected.filter(({ isRunning }) => isRunning);
+    if (this.#usesJournal) return running.find(({ latest }) => latest.member.isLeader);
+
     return running.find(
       (one) => one.latest.member.isLeader && this.#isQuorum(running.filter((other) => follows(other, one))),
     );
@@ -45,6 +47,10 @@ export class ClusterFaults {
 
   /** Cuts or restores the links between a member and the others. */
   async setIsolated(member: RestartableMember, isIsolated: boolean): Promise<void> {
+    if (isIsolated && this.#usesJournal) {
+      throw new Error("a member on PostgreSQL has no links to the others that isolate() could cut: use stop()");
+    }
+
     if (isIsolated) this.#isolated.add(member);
     else this.#isolated.delete(member);
 
@@ -59,6 +65,10 @@ export class ClusterFaults {
   /** Makes further restarts fail, and makes pending calls stop waiting for a leader. */
   close(): void {
     this.#isClosed = true;
+  }
+
+  get #usesJournal(): boolean {
+    return this.#members.some(({ usesJournal }) => usesJournal);
   }
 
   get #connected(): RestartableMember[] {
@@ -77,7 +87,9 @@ export class ClusterFaults {
 
   #isSettled(): boolean {
     const connected = this.#connected;
-    if (this.#isClosed || !this.#isQuorum(connected)) return true;
+    if (this.#isClosed) return true;
+    if (this.#usesJournal) return connected.every((one) => !one.isStarting && one.latest.member.leaderId !== 0n);
+    if (!this.#isQuorum(connected)) return true;
 
     const { leader } = this;
     return leader !== undefined && connected.every((member) => !member.isStarting && follows(member, leader));

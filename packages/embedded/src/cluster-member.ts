@@ -19,7 +19,7 @@ export interface ClusterMember {
   stop(): Promise<void>;
   /** Stops the member if it runs, and starts it with its data. It serves clients once it has reached a quorum. */
   restart(): Promise<void>;
-  /** Partitions the member from the other members until `reconnect`. Clients can still reach it. */
+  /** Partitions the member from the other members until `reconnect`. Clients can still reach it. Rejects on PostgreSQL. */
   isolate(): Promise<void>;
   /** Ends the isolation of this member. */
   reconnect(): Promise<void>;

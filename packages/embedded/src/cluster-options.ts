@@ -1,4 +1,5 @@
 /** Derives the options of each member of an embedded cluster from the cluster's options. */
+import { usesJournal } from "./flag-rules.ts";
 import type { EtcdServerOptions } from "./server-options.ts";
 
 const sizeMax = 9;
@@ -18,10 +19,24 @@ export function embeddedCluster(size: number, options: EtcdServerOptions): EtcdS
     throw new RangeError(`${size} members cannot share the port of ${listen}: let them listen on free ones`);
 
   const names = Array.from({ length: size }, (_, at) => `m${at + 1}`);
-  const initialCluster = names.map((name) => `${name}=http://${name}.embedded:2380`).join(",");
+  const initialCluster = names.map((name) => `${name}=${peerUrlOf(name)}`).join(",");
+  const timeouts = usesJournal(flags) ? {} : raftTimeouts;
+  const walDir = flags?.["wal-dir"];
+
   return names.map((name) => ({
     ...options,
     ...(dataDir !== undefined && { dataDir: `${dataDir}/${name}` }),
-    flags: { ...raftTimeouts, ...flags, name, "initial-cluster": initialCluster },
+    flags: {
+      ...timeouts,
+      ...flags,
+      ...(Boolean(walDir) && size > 1 && { "wal-dir": `${walDir}/${name}` }),
+      name,
+      "initial-cluster": initialCluster,
+      "initial-advertise-peer-urls": peerUrlOf(name),
+    },
   }));
+}
+
+function peerUrlOf(name: string): string {
+  return `http://${name}.embedded:2380`;
 }

@@ -1,5 +1,5 @@
 /**
- * An in-process etcd server for tests and small deployments. It reads no environment variables, installs no signal
+ * An in-process etcd server for tests, and for services that coordinate through PostgreSQL. It reads no environment variables, installs no signal
  * handlers, logs only through the `log` option, and shares no state with other servers in the process.
  */
 import type { EtcdClient } from "@etcd-ts/client";
@@ -53,7 +53,15 @@ export class EtcdServer implements AsyncDisposable {
     return this.#members.client(options);
   }
 
-  /** Starts an independent server with a copy of the current data, for example one per test. Rejects if `dataDir` is set. */
+  /**
+   * Ends a client from `client()` as if its process had died: it is closed, and releases nothing, even when its `withLock`
+   * functions end. Its locks and registrations last until their TTL has passed, which `advance` can skip.
+   */
+  async crash(client: EtcdClient): Promise<void> {
+    await this.#members.crash(client);
+  }
+
+  /** Starts an independent server with a copy of the current data, for example one per test. Rejects with `dataDir` or `postgres`. */
   async clone(): Promise<EtcdServer> {
     return new EtcdServer(await this.#members.clone());
   }
@@ -61,6 +69,7 @@ export class EtcdServer implements AsyncDisposable {
   /**
    * Advances the server's clock by `byMs`, during which no lease is renewed. Resolves once the leases that expire in
    * that time, and their keys, are deleted, and the clients from `client()` have lost those leases and their locks.
+   * Rejects with `postgres`.
    */
   async advance(byMs: number): Promise<void> {
     if (!(Number.isFinite(byMs) && byMs >= 0)) throw new RangeError(`byMs must be a number of 0 or more, not ${byMs}`);

@@ -21,6 +21,11 @@ export class MemberGroup {
       this.#jumpListeners.add(listener);
       return () => this.#jumpListeners.delete(listener);
     },
+    // Ask the leader directly, because a client's own member may be stopped or isolated.
+    timeToLive: (id) => {
+      const lessor = this.#faults.leader?.latest.member.lessor;
+      return lessor && (lessor.timeToLive(id)?.ttl ?? -1);
+    },
   };
 
   private constructor(world: EmbeddedWorld, members: readonly RestartableMember[]) {
@@ -78,8 +83,16 @@ export class MemberGroup {
     return client;
   }
 
+  /** Closes one of this group's clients without revoking its leases. */
+  async crash(client: EtcdClient): Promise<void> {
+    if (!this.#clients.has(client)) throw new TypeError("crash() takes a client that this server's client() returned");
+    await client.crash();
+  }
+
   /** Starts an independent group with a copy of the current data. Members that listen get free ports. */
   async clone(): Promise<MemberGroup> {
+    this.#refuseOnJournal("clone() would share the database");
+
     const copies = this.#members.map((member) => ({ ...member.options, data: member.copyData() }));
     if (copies.some(({ data }) => data === undefined))
       throw new Error("only servers whose data is in memory can be cloned: start this one without dataDir");
@@ -90,6 +103,8 @@ export class MemberGroup {
 
   /** Advances the members' clock by `byMs` without waiting, and then updates the leases of the clients. */
   async advance(byMs: number): Promise<void> {
+    this.#refuseOnJournal("advance() cannot move the database's clock");
+
     await this.#world.leap(
       byMs,
       this.#members.map(({ latest }) => latest.member),
@@ -106,6 +121,11 @@ export class MemberGroup {
     await Promise.all(closing);
     await Promise.all(this.#members.map((member) => member.stop()));
     this.#world.clock.end();
+  }
+
+  #refuseOnJournal(problem: string): void {
+    if (!this.#members.some(({ usesJournal }) => usesJournal)) return;
+    throw new Error(`${problem}: in tests, start the server without the option postgres`);
   }
 
   #handleOf(member: RestartableMember): ClusterMember {

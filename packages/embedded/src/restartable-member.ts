@@ -1,5 +1,6 @@
 /** One embedded member across its restarts, which keep its data and its ports. */
 import type { EmbeddedMember, EmbeddedOptions } from "@etcd-ts/server";
+import { usesJournal } from "./flag-rules.ts";
 
 type Start = (options: EmbeddedOptions) => Promise<EmbeddedMember>;
 
@@ -33,6 +34,11 @@ export class RestartableMember {
   /** Whether the member accepts clients, with or without a leader. */
   get isRunning(): boolean {
     return this.#isUp && !this.latest.member.lifetime.isOver;
+  }
+
+  /** Whether the member keeps its log in PostgreSQL. */
+  get usesJournal(): boolean {
+    return usesJournal(this.options.flags);
   }
 
   /** Whether a start is in progress. */

@@ -23,7 +23,9 @@ import { type LogFields, type Logger, type PeerNetwork, silentLogger } from "../
 import type { RamContent } from "../../storage/backend/index.ts";
 import type { AdjustableLogger } from "../client/ops-options.ts";
 import type { PeerSide } from "../peer/peer-server.ts";
+import { noPeers } from "../process/journal-server.ts";
 import { type RunningServer, startServer } from "../process/start-server.ts";
+import { withDefaultCompaction } from "./default-compaction.ts";
 import { LockTimeoutDisk } from "./lock-timeout-disk.ts";
 
 /** Polling interval while waiting for leases that expired in a `leap` to be revoked through the Raft log. */
@@ -110,7 +112,7 @@ const segmentSizeBytes = 250_000;
  * unavailable.
  */
 export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptions): Promise<EmbeddedMember> {
-  const { dataDir, data, warn, log = silentLogger } = options;
+  const { dataDir, warn, flags = {}, log = silentLogger } = options;
   const { clock, random } = world;
   const config = configOf(options);
   const cancelled = rejectOnAbort(options.signal);
@@ -118,34 +120,21 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
     config.listenClientUrls.length + config.listenClientHttpUrls.length + config.listenMetricsUrls.length > 0;
   const metrics = isRead ? new PromMetrics({ process: false }) : unreadMetrics;
 
-  let store: RamBackend | undefined;
-  const disk = data?.disk.copy() ?? new RamDisk();
-  const copyData = () => store && { disk: disk.copy(), store: store.durable.copy() };
-  const inMemory = {
-    openBackend: () => {
-      store = new RamBackend(data?.store);
-      options.onOpen?.(copyData);
-      return store;
-    },
-    walTuning: { segmentSizeBytes },
-  };
+  const memory = openMemory(options);
+  const disk =
+    dataDir === undefined ? undefined : new LockTimeoutDisk(dataDir, { clock, warn, syncs: !config.unsafeNoFsync });
+  const compaction = await withDefaultCompaction(config, { flags, disk });
 
   const server: RunningServer = await startServer({
-    config: onEarlierPorts(config, options.earlierUrls),
-    ports: {
-      clock,
-      random,
-      disk: dataDir === undefined ? disk : new LockTimeoutDisk(dataDir, { clock, warn, syncs: !config.unsafeNoFsync }),
-      log,
-      metrics,
-    },
+    config: onEarlierPorts(compaction.config, options.earlierUrls),
+    ports: { clock, random, disk: disk ?? memory.disk, log, metrics },
     log: new FixedLevelLog(log),
     metrics,
     place: {
-      peers: peersIn(world),
+      peers: config.journal === undefined ? peersIn(world) : noPeers,
       cancelled,
       connectionClock: world.connectionClock,
-      ...(dataDir === undefined ? inMemory : {}),
+      ...(disk === undefined ? memory.place : {}),
     },
     runtime: runtimeVersion,
     onFatal: (error) => options.onFatal?.(error),
@@ -153,12 +142,15 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
   });
 
   const urls = server.clientAddresses.map((address, at) => `${config.listenClientUrls[at]!.scheme}://${address}`);
-  // Publish the actual URLs, because clients use the URLs in the member list, and an ephemeral port is known only after listening.
-  if (config.listenClientUrls.some(({ port }) => Number(port) === 0)) {
-    await Promise.race([server.member.published(urls), cancelled]).catch(async (error: unknown) => {
-      await server.stop(0);
-      throw error;
-    });
+  try {
+    await compaction.record();
+
+    // Publish the actual URLs, because clients use the URLs in the member list, and an ephemeral port is known only after listening.
+    const hasFreePort = config.listenClientUrls.some(({ port }) => Number(port) === 0);
+    if (hasFreePort) await Promise.race([server.member.published(urls), cancelled]);
+  } catch (error) {
+    await server.stop(0);
+    throw error;
   }
 
   return {
@@ -169,7 +161,7 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
       server.accept(far);
       return near;
     },
-    copyData,
+    copyData: memory.copyData,
     stop: () => server.stop(stopGraceMs),
   };
 }
@@ -177,6 +169,19 @@ export async function startEmbedded(world: EmbeddedWorld, options: EmbeddedOptio
 /** Returns the advertised URLs of an embedded member. Their host names are never resolved through DNS. */
 export function embeddedUrls(name: string): { readonly peer: string; readonly client: string } {
   return { peer: `http://${name}.embedded:2380`, client: `http://${name}.embedded:2379` };
+}
+
+/** Returns the in-memory disk and store of a member without a data directory. They start as a copy of `data`. */
+function openMemory({ data, onOpen }: EmbeddedOptions) {
+  let store: RamBackend | undefined;
+  const disk = data?.disk.copy() ?? new RamDisk();
+  const copyData = () => store && { disk: disk.copy(), store: store.durable.copy() };
+  const openBackend = () => {
+    store = new RamBackend(data?.store);
+    onOpen?.(copyData);
+    return store;
+  };
+  return { disk, copyData, place: { openBackend, walTuning: { segmentSizeBytes } } };
 }
 
 function rejectOnAbort(signal: AbortSignal | undefined): Promise<never> {
@@ -200,13 +205,14 @@ function onEarlierPorts(config: ServerConfig, earlierUrls: readonly string[] = [
 function configOf({ flags = {}, listen, dataDir = dirInMemory }: EmbeddedOptions): ServerConfig {
   const name = String(flags["name"] ?? "m1");
   const { peer, client } = embeddedUrls(name);
+  const peerUrls = String(flags["initial-advertise-peer-urls"] ?? peer).split(",");
   const own = {
     name,
     "data-dir": dataDir,
     "listen-client-urls": `http://${listen ?? "127.0.0.1:0"}`,
     "advertise-client-urls": client,
     "initial-advertise-peer-urls": peer,
-    "initial-cluster": `${name}=${peer}`,
+    "initial-cluster": peerUrls.map((url) => `${name}=${url}`).join(","),
   };
   const parsed = parseConfig({
     argv: Object.entries({ ...own, ...flags, "io-threads": 0 }).map(([flag, value]) => `--${flag}=${value}`),
