@@ -2,7 +2,7 @@
 import tseslint from "typescript-eslint";
 
 export default [
-  { ignores: ["**/dist/**", "**/node_modules/**", "**/generated/**", "scripts/**", "*.mjs"] },
+  { ignores: ["**/dist/**", "**/node_modules/**", "**/generated/**", "scripts/**", "examples/**", "*.mjs"] },
   {
     files: ["**/*.ts", "**/*.tsx"],
     languageOptions: {

@@ -1,8 +1,9 @@
 // Runs a job every second in the elected leader of several processes. When the leader stops, the next candidate takes over.
 import { setTimeout as sleep } from "node:timers/promises";
-import { EtcdClient, op } from "etcd-ts";
+import { EtcdClient } from "etcd-ts";
 
 const client = new EtcdClient({ endpoints: process.env.ETCD_ENDPOINTS ?? "http://127.0.0.1:2379" });
+// Closing aborts `leadership.signal`. The next candidate takes over only after `resign` below, when the job has ended.
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => client.close());
 
 const name = process.argv[2] ?? `process-${process.pid}`;
@@ -11,8 +12,7 @@ async function lead(leadership) {
   console.log(`${name} is the leader`);
   while (!leadership.signal.aborted) {
     // The guard rejects the write if this process was paused and another has become the leader.
-    const { succeeded } = await client.if(leadership.guard).do(op.put("reports/last-author", name)).commit();
-    if (!succeeded) return;
+    await client.put("reports/last-author", name, { guard: leadership.guard });
     console.log(`${name} ran the job`);
     await sleep(1000, undefined, { signal: leadership.signal });
   }

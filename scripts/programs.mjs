@@ -90,6 +90,7 @@ export const programs = {
     properties: script("properties.mjs"),
     seeds: compiled("test/dist/seeds/run.js"),
     "self-management": compiled("test/dist/self-management/run.js"),
+    service: compiled("test/dist/service/run.js"),
     settings: compiled("test/dist/settings/run.js"),
     sim: compiled("test/dist/sim/main.js", ({ main }, args) => main(args, (line) => console.log(line))),
     soak: compiled("test/dist/soak/run.js"),

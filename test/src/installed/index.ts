@@ -1,0 +1,1 @@
+export { createProject, type Project, run } from "./managers.ts";
