@@ -81,12 +81,25 @@ test("writes are held for half as long as the pause lasted, and for at most two 
     const { clock, submitted, add, run, pause } = fixture();
     pause(pauseMs - 100);
     run(heldMs);
-    add(1, halfClosed);
+    add(1);
+    clock.runTurn();
+    assert.deepEqual(submitted, []);
+
     run(100);
     add(2, halfClosed);
     clock.runTurn();
-    assert.deepEqual(submitted, [2]);
+    assert.deepEqual(submitted, [1, 2]);
   }
+});
+
+test("writes are held up to five times as long while abandoned ones keep arriving", () => {
+  const { submitted, add, run, pause } = fixture();
+  pause(1_100);
+  for (let id = 0; id < 14; id++) {
+    add(id, halfClosed);
+    run(200);
+  }
+  assert.deepEqual(submitted, [13]);
 });
 
 test("a short delay of the event loop holds no write", () => {

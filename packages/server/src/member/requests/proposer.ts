@@ -285,6 +285,7 @@ export class Proposer {
     }
 
     if (isAwaited?.(isLate) === false) {
+      this.#afterPause.extend();
       this.#fail(id, "canceled");
       return false;
     }
