@@ -10,6 +10,7 @@ import { type Logger, type Passwords, PasswordsBusyError } from "../../ports/ind
 import type { AppliedResponses, AuthResponses } from "../../state/apply/index.ts";
 import type { CallerTokens } from "./caller-tokens.ts";
 import { clientWaitOf } from "./client-wait.ts";
+import { grantPermission } from "./grant-permission.ts";
 import type { LocalLogins } from "./local-logins.ts";
 import { caughtUp, logIn, logInToDiagnose } from "./log-in.ts";
 import { completed, type Handlers, type UnaryHandler, unary, type V3Router } from "./unary.ts";
@@ -44,7 +45,9 @@ export function authHandlers(router: V3Router, parts: AuthServiceParts): Handler
     RoleGet: service.passOn("authRoleGet"),
     RoleList: service.passOn("authRoleList"),
     RoleDelete: service.passOn("authRoleDelete"),
-    RoleGrantPermission: service.passOn("authRoleGrantPermission"),
+    RoleGrantPermission: service.serve(async (request, call) =>
+      grantPermission(parts.member, request, { by: router.callers.of(call), isAwaited: clientWaitOf(call) }),
+    ),
     RoleRevokePermission: service.passOn("authRoleRevokePermission"),
     UserAdd: service.serve(async (request, call) => {
       const { name, options, password } = request;
