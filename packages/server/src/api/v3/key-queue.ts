@@ -92,7 +92,7 @@ export class KeyQueue {
 
   /**
    * Waits until an entry is first in the queue. Resolves to the header of the read that showed this, or to the entry's
-   * own header if there was no wait. Resolves to undefined if the entry's key was deleted or its lease has expired.
+   * own header if there was no wait. Resolves to undefined as soon as the entry's key is deleted or its lease has expired.
    */
   async waitForTurn(place: Place): Promise<ResponseHeader | undefined> {
     const { key, createRevision } = place;
@@ -113,7 +113,7 @@ export class KeyQueue {
       if (!txn.succeeded) return undefined;
       // A `maxCreateRevision` of 0 means no bound, but no key can precede revision 1.
       const before = createRevision > 1 ? txn.responses[0]?.responseRange?.kvs[0] : undefined;
-      if (before !== undefined) await this.#waitForEnd(before.key, headerOf(txn).revision + 1);
+      if (before !== undefined) await this.#waitForDelete([before.key, key], headerOf(txn).revision + 1);
       else if (await this.#hasExpired(place.lease)) return undefined;
       else return hasWaited ? headerOf(txn) : place.header;
     }
@@ -154,7 +154,7 @@ export class KeyQueue {
   /** Watches one key, or the whole queue, from `startRevision`. Ends if that revision is compacted. */
   async *follow(key: Uint8Array | "all", startRevision: number): AsyncGenerator<WatchResponse, void, undefined> {
     const range = key === "all" ? { key: this.#prefix, rangeEnd: this.#prefixEnd } : { key };
-    yield* this.#watch(WatchCreateRequest.create({ ...range, startRevision }));
+    yield* this.#watch([WatchCreateRequest.create({ ...range, startRevision })]);
   }
 
   /** Leaves the queue after a failed or cancelled wait. Uses the caller's identity, but ignores its cancellation. */
@@ -176,16 +176,18 @@ export class KeyQueue {
     return (await this.#calls.call(services.Lease.LeaseGrant, request, this.#uncancellable)).id;
   }
 
-  async #waitForEnd(key: Uint8Array, startRevision: number): Promise<void> {
-    const request = WatchCreateRequest.create({ key, startRevision, filters: [FilterType.NOPUT] });
-    for await (const { events } of this.#watch(request)) {
+  /** Resolves when one of the keys is deleted, or `startRevision` is compacted. */
+  async #waitForDelete(keys: readonly Uint8Array[], startRevision: number): Promise<void> {
+    const requests = keys.map((key) => WatchCreateRequest.create({ key, startRevision, filters: [FilterType.NOPUT] }));
+    for await (const { events } of this.#watch(requests)) {
       if (events.some(({ type }) => type === mvccpb.EventType.DELETE)) return;
     }
   }
 
-  async *#watch(createRequest: WatchCreateRequest): AsyncGenerator<WatchResponse, void, undefined> {
+  async *#watch(requests: readonly WatchCreateRequest[]): AsyncGenerator<WatchResponse, void, undefined> {
     const stream = this.#calls.open(services.Watch.Watch, this.#caller);
-    stream.send({ createRequest, cancelRequest: undefined, progressRequest: undefined });
+    for (const createRequest of requests)
+      stream.send({ createRequest, cancelRequest: undefined, progressRequest: undefined });
     for await (const response of stream) {
       if (response.canceled && response.compactRevision === 0) {
         // Preserve the error code: a client re-authenticates and retries only if it sees a token error.

@@ -186,3 +186,20 @@ for (const [loss, lose] of Object.entries(losses)) {
     });
   }
 }
+
+test("a waiter fails as soon as its lease ends or its key is deleted, while the holder keeps the lock", async () => {
+  const { host, calls, caller, ask, settle, grant, keys, lock } = await fixture();
+  for (const id of [1n, 2n, 3n]) await grant(id);
+  await settle(lock(1n));
+  const expired = { message: "mutex: session is expired" };
+  const locking = assert.rejects(lock(2n), expired);
+  const campaign = v3electionpb.CampaignRequest.create({ name: text("job"), lease: 3n });
+  const campaigning = assert.rejects(calls.call(Election.Campaign, campaign, caller()), expired);
+  await host.pass(200);
+
+  await ask(KV.DeleteRange, DeleteRangeRequest.create({ key: text("job/3") }));
+  await settle(campaigning);
+  await ask(Lease.LeaseRevoke, LeaseRevokeRequest.create({ id: 2n }));
+  await settle(locking);
+  assert.deepEqual(await keys(), ["job/1"]);
+});
