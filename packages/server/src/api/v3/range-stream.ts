@@ -8,6 +8,7 @@ import type { StreamCall } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import { checkRange, type Failure, failure, isFailure } from "../../state/mvcc/index.ts";
 import { refusalIn } from "./callers.ts";
+import { CompactionDeadline, compactionWaitMs } from "./compaction-deadline.ts";
 import { statusOf } from "./fail-call.ts";
 import { envelopeOf, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
@@ -94,9 +95,14 @@ function* streamedRange(
   const cursor = member.store.openRange(request);
   if (isFailure(cursor)) throw etcdError(cursor.error);
 
+  const deadline = new CompactionDeadline([cursor], compactionWaitMs.stream);
   try {
     let kvs = readKvs(cursor, piece);
-    for (; !cursor.done; kvs = readKvs(cursor, piece)) yield kvs.length === 0 || send(kvs) ? undefined : call;
+    for (; !cursor.done; kvs = readKvs(cursor, piece)) {
+      yield kvs.length === 0 || send(kvs) ? undefined : deadline.or(call);
+      if (deadline.isPassed) throw etcdError("compacted");
+    }
+
     const [head, tail] = envelopeOf(member.header(cursor.headerRevision), cursor);
     send(joined([head, kvs, tail]));
   } finally {

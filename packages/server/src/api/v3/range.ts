@@ -7,6 +7,7 @@ import { etcdError, grpcCodes, RangeRequest, raw } from "@etcd-ts/proto";
 import type { UnaryCall } from "@etcd-ts/wire";
 import type { LocatedRecord, MaybeThreaded, RemoteKvs } from "../../ports/index.ts";
 import { checkRange, type Failure, isFailure, type RangeCursor, type RangeResult } from "../../state/mvcc/index.ts";
+import { CompactionDeadline, compactionWaitMs } from "./compaction-deadline.ts";
 import { failCall, guard } from "./fail-call.ts";
 import { bufferBytesMax, KvsBuffer, KvsMemory } from "./kvs-buffer.ts";
 import { envelopeOf, messageBytesMax, readKvs } from "./kvs-field.ts";
@@ -249,9 +250,11 @@ function* respondInPieces({ member, reads, call }: RangeCall, range: OpenRange):
   const pieces = call.replyInPieces(sizeBytes);
   pieces.write(head);
 
+  const deadline = new CompactionDeadline([range.cursor], compactionWaitMs.unary);
   for (const bytes of range.kvs.isComplete ? range.kvs.drain() : readAgain(range.cursor)) {
     if (call.remoteKvs !== undefined) reads.handedOver(bytes.length);
-    yield pieces.write(bytes) ? undefined : pieces;
+    yield pieces.write(bytes) ? undefined : deadline.or(pieces);
+    if (deadline.isPassed) return pieces.abort();
   }
 
   pieces.write(tail);

@@ -15,6 +15,7 @@ import {
   revisionHeader,
   type TxnParts,
 } from "../../state/mvcc/index.ts";
+import { CompactionDeadline, compactionWaitMs } from "./compaction-deadline.ts";
 import { envelopeOf, fieldBytes, messageBytesMax, readKvs } from "./kvs-field.ts";
 import type { LongRead, LongReads } from "./long-reads.ts";
 
@@ -83,8 +84,14 @@ export class TxnStream {
       const layout = this.#layoutOf(this.#txn, this.#header);
       if (layout.sizeBytes > messageBytesMax) throw etcdError("answerTooLarge");
       yield reads?.sending;
+
       const pieces = call.replyInPieces(layout.sizeBytes);
-      for (const piece of piecesOf(layout)) yield piece.length === 0 || pieces.write(piece) ? undefined : pieces;
+      const cursors = Array.from(this.#ranges.values(), ({ cursor }) => cursor);
+      const deadline = new CompactionDeadline(cursors, compactionWaitMs.unary);
+      for (const piece of piecesOf(layout)) {
+        yield piece.length === 0 || pieces.write(piece) ? undefined : deadline.or(pieces);
+        if (deadline.isPassed) return pieces.abort();
+      }
     } finally {
       this.close();
     }

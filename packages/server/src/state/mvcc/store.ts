@@ -257,11 +257,9 @@ export class MvccStore {
       isIndexAhead: this.isWriteSuspended,
     });
     if (isFailure(plan)) return plan;
-    const unpin = this.#pins.pin(plan.revision);
-    return new RangeCursor({ index: this.#index, records: this.#records, clock: this.#parts.clock }, plan, () => {
-      unpin();
-      onClose();
-    });
+
+    const source = { index: this.#index, records: this.#records, clock: this.#parts.clock, pins: this.#pins };
+    return new RangeCursor(source, plan, onClose);
   }
 
   /** Returns the key's record at a revision, by default the current one; `undefined` where the key does not exist. */

@@ -189,9 +189,13 @@ export class Compactor {
   }
 
   #slice(): void {
-    const { backend, pins } = this.#parts;
+    const { backend, clock, pins } = this.#parts;
     const job = this.#jobs[0]!;
-    if (pins.anyBelow(job.revision)) return this.#beginBatch();
+    if (pins.anyBelow(job.revision)) {
+      pins.reportWait(job.revision, clock.nowMs() - job.startedMs);
+      return this.#beginBatch();
+    }
+
     if (job.from !== undefined) return this.#compactIndex(job, job.from);
     if (backend.defersDeletes === true || backend.stagedBytes > stagedBytesMax) return this.#beginBatch(waitMsMax);
     this.#deleteRecords(job);

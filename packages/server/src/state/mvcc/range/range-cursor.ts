@@ -7,6 +7,7 @@
 import { KeyValue, withoutValue } from "@etcd-ts/proto";
 import type { Clock, LocatedRecord, SharedStore } from "../../../ports/index.ts";
 import type { KeyIndex, Revision } from "../key-index/key-index.ts";
+import type { Pins } from "../maintenance/pins.ts";
 import type { Records } from "../records/records.ts";
 import { KeyScan } from "./key-scan.ts";
 import type { RangePlan } from "./range-plan.ts";
@@ -25,6 +26,8 @@ export interface RangeSource {
   readonly records: Records;
   /** The clock that limits the duration of a slice. Without it, slices have no time limit. */
   readonly clock?: Clock;
+  /** Protects the revision from compaction. It is needed only if the cursor stays open beyond the current turn. */
+  readonly pins?: Pins;
 }
 
 export type { SliceBudget };
@@ -37,6 +40,7 @@ export class RangeCursor {
   readonly #records: Records;
   readonly #plan: RangePlan;
   readonly #onClose: () => void;
+  readonly #unpin: (() => void) | undefined;
   readonly #scan: KeyScan;
   readonly #work: SliceWork;
   #source: VersionSource;
@@ -49,9 +53,11 @@ export class RangeCursor {
   #isClosed = false;
   /** Whether the limit excluded some keys; final once `done` is true. */
   more: boolean;
+  /** Called repeatedly while a compaction waits for this cursor, with the time since the compaction was requested. */
+  onCompactionWait: ((waitedMs: number) => void) | undefined = undefined;
 
   /** `onClose` is called once, when the cursor is closed or `next` has reached the end. */
-  constructor({ index, records, clock }: RangeSource, plan: RangePlan, onClose: () => void) {
+  constructor({ index, records, clock, pins }: RangeSource, plan: RangePlan, onClose: () => void) {
     this.#records = records;
     this.#work = new SliceWork(clock);
     this.#plan = plan;
@@ -60,6 +66,7 @@ export class RangeCursor {
     this.#source = this.#openSource();
     this.#isLast = this.#scan.done;
     this.more = this.#scan.skipsKeys;
+    this.#unpin = pins?.pin(plan.revision, (waitedMs) => this.onCompactionWait?.(waitedMs));
   }
 
   /** The store's revision when the range was opened, which the header of the response carries. */
@@ -144,6 +151,7 @@ export class RangeCursor {
       this.#versions = [];
       this.#at = 0;
     }
+    this.#unpin?.();
     this.#onClose();
   }
 
