@@ -1,5 +1,6 @@
 export type { LeaseTimeToLive } from "../state/lease/index.ts";
 export { confirmLeadership } from "./cluster/confirm-leadership.ts";
+export { departureMs } from "./cluster/departures.ts";
 export {
   entriesAfter,
   generationsOf,
@@ -60,6 +61,7 @@ export { commitNoOp } from "./requests/no-op.ts";
 export { RequestIds } from "./requests/pending-requests.ts";
 export type { IsAwaited, RequestDone } from "./requests/proposer.ts";
 export { forgetRefused } from "./requests/refused-changes.ts";
+export type { ProposeOptions } from "./requests/request-path.ts";
 export { declareResponseTimes, type RequestTimes } from "./requests/request-times.ts";
 export type { Service } from "./services.ts";
 export { decodeContent, encodeContent, encodePairs, StoreContentError } from "./snapshot/store-content.ts";

@@ -63,6 +63,8 @@ export class MemberEvents {
   readonly emptyEntryApplied = new MemberEvent();
   /** Emitted when applied entries or a snapshot have changed the membership. The value is the previous member list. */
   readonly membersChanged = new MemberEvent<readonly ReadonlyMember[]>();
+  /** Emitted once, when this member learns that it was removed. It can still finish requests, but should accept no new ones. */
+  readonly removed = new MemberEvent();
   /** Emitted when this member has taken an automatic action. Only `recordAction` emits it. */
   readonly acted = new MemberEvent<AutomaticAction>();
   /** Emitted when the cluster has continued without this member's data, so that the member must stop and wait for an operator. */

@@ -1,17 +1,28 @@
-/** Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. */
+/**
+ * Opens the client listeners once: when the member is ready, or earlier if it finds no leader and enters isolated mode. Closes
+ * them as soon as the member is removed, so that its clients move to other members while it can still finish their requests.
+ */
 import type { FullMember } from "../../features/index.ts";
+import { departureMs } from "../../member/index.ts";
 import type { ClientServer } from "../client/client-server.ts";
 
-/** Decides when a starting server begins to accept clients. */
+/** Decides when a server begins and ceases to accept clients. */
 export class ListenerOpening {
   readonly #cluster: FullMember["cluster"];
   readonly #clients: ClientServer;
   #opening: Promise<void> | undefined;
   #stopWatching: () => void = () => {};
+  /** Whether the listeners were opened for a ready member, and are not being closed. */
+  #isServing = false;
+  #draining: Promise<void> | undefined;
 
-  constructor({ cluster }: FullMember, clients: ClientServer) {
+  /** With `becomesStandby`, a removal does not close the listeners, because a 0.x machine stays at its address. */
+  constructor({ cluster, events }: FullMember, clients: ClientServer, { becomesStandby = false } = {}) {
     this.#cluster = cluster;
     this.#clients = clients;
+    events.removed.subscribe(() => {
+      if (this.#isServing && !becomesStandby) this.#draining = this.close(2 * departureMs);
+    });
   }
 
   /**
@@ -35,6 +46,13 @@ export class ListenerOpening {
     this.#cluster.isolation.end();
     this.#opening ??= this.#clients.open();
     await this.#opening;
+    this.#isServing = true;
+  }
+
+  /** Closes the listeners and waits up to `graceMs` for the requests in flight, unless a removal has begun that already. */
+  close(graceMs: number): Promise<void> {
+    this.#isServing = false;
+    return this.#draining ?? this.#clients.close(graceMs);
   }
 
   /** Prevents the listeners from being opened later, and waits for an opening in progress, so that they can be closed. */

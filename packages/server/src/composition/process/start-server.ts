@@ -144,13 +144,13 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
     log.info("closing etcd server", identity);
     keeper?.stop();
     await member.handOver();
-    await clients.close(graceMs);
+    await listeners.close(graceMs);
     await member.stop();
     await peers.close();
     await audit?.close();
     log.info("closed etcd server", identity);
   };
-  const listeners = new ListenerOpening(member, clients);
+  const listeners = new ListenerOpening(member, clients, { becomesStandby: isLegacy(config.compat) });
   try {
     const { reportedVersion: serverVersion, features } = config;
     const versions = { serverVersion, runtimeVersion: parts.runtime, features };

@@ -4,6 +4,7 @@
  */
 
 import { etcdError } from "@etcd-ts/proto";
+import { ConfChangeType } from "@etcd-ts/raft";
 import type { ReadonlyMember } from "../../state/membership/index.ts";
 import type { MemberCore } from "../member-core.ts";
 import type { RaftControl } from "../raft/raft-control.ts";
@@ -17,6 +18,8 @@ export class ChangeProposals {
   readonly #raft: RaftControl;
   /** Changes that were accepted or forwarded to the leader, but are not applied yet. */
   readonly #underWay = new Map<bigint, PendingChange>();
+  /** The IDs of the pending requests to remove this member. */
+  readonly #ownRemovals = new Set<bigint>();
 
   constructor(core: MemberCore, raft: RaftControl) {
     this.#core = core;
@@ -32,15 +35,26 @@ export class ChangeProposals {
     if (lifetime.isOver) return Promise.resolve(etcdError("stopped"));
 
     const id = ids.next();
+    if (change.type === ConfChangeType.removeNode && change.nodeId === this.#core.local.memberId)
+      this.#ownRemovals.add(id);
+
     return new Promise((resolve) => {
       const done = (error: Error | undefined, response: unknown) => {
         this.#underWay.delete(id);
+        this.#ownRemovals.delete(id);
         // Wait for the end of this turn: the Raft core accepts the next change only after it has marked this one as applied.
         clock.endOfTurn(() => resolve(error ?? (response as readonly ReadonlyMember[])));
       };
       pending.add(id, { done, nowMs: clock.nowMs() });
       this.#propose({ ...change, id });
     });
+  }
+
+  /** Completes the requests to remove this member. Call it when that has happened, because the entry may never be applied here. */
+  completeOwnRemoval(): void {
+    const { requests, state, local } = this.#core;
+    const response = state.membership.members.filter(({ id }) => id !== local.memberId);
+    for (const id of [...this.#ownRemovals]) requests.proposer.pending.settle(id, { error: undefined, response });
   }
 
   /**

@@ -26,6 +26,7 @@ import type { ReadDone } from "../requests/read-queue.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { ChangeProposals } from "./change-proposals.ts";
 import { confirmLeadership } from "./confirm-leadership.ts";
+import { Departures, type DeparturesParts, departureMs } from "./departures.ts";
 import { Downgrades } from "./downgrades.ts";
 import { ExtensionFence } from "./extension-fence.ts";
 import { Isolation, type IsolationParts } from "./isolation.ts";
@@ -36,14 +37,12 @@ import { MembershipChanges } from "./membership-changes.ts";
 import { proposeVersion } from "./publish.ts";
 
 const versionPollMs = 5;
-/** Delay between this member's removal and its shutdown, so that its peers can learn that the removal is committed. */
-const removalDelayMs = 1_000;
 
 /** Dependencies of `MemberCluster`: the member, the peer network, and Raft. */
 export interface MemberClusterParts {
   readonly core: MemberCore;
   readonly network: PeerNetwork;
-  readonly raftLog: IsolationParts["raftLog"];
+  readonly raftLog: IsolationParts["raftLog"] & DeparturesParts["raftLog"];
   readonly wal: Wal;
   readonly raft: RaftControl;
   readonly heartbeats: HeartbeatMonitor;
@@ -74,6 +73,7 @@ export class MemberCluster {
   readonly #parts: MemberClusterParts;
   readonly #changeProposals: ChangeProposals;
   readonly #peers: MemberPeers;
+  readonly #departures: Departures;
   readonly #versions: VersionMonitor;
   readonly #firstElection: FirstElection;
   readonly #earlyElection: EarlyElection;
@@ -127,10 +127,7 @@ export class MemberCluster {
       endDowngrade: () => this.downgrades.cancel().then(() => {}),
     });
 
-    this.#earlyElection = new EarlyElection({
-      ...shared,
-      forgetLeader: () => raft.forgetLeader(),
-    });
+    this.#earlyElection = new EarlyElection({ ...shared, forgetLeader: () => raft.forgetLeader() });
 
     this.#electionRetry = new ElectionRetry({ ...shared, mayStand: () => isVoter(core) });
     this.#firstElection = new FirstElection({
@@ -139,8 +136,10 @@ export class MemberCluster {
       tick: () => raft.advanceTick(),
     });
 
+    this.#departures = new Departures(shared, local.events);
     this.#peers = new MemberPeers({
       ...shared,
+      departures: this.#departures,
       store: state.store,
       v2: state.v2,
       version: options.version,
@@ -169,6 +168,7 @@ export class MemberCluster {
     this.#electionRetry.stop();
     this.#versions.stop();
     this.witness.stop();
+    this.#departures.stop();
     this.#removal?.cancel();
   }
 
@@ -287,7 +287,16 @@ export class MemberCluster {
     // With --join, the next log lines report what happens to the data.
     const advice = core.local.options.wantsPromotion ? {} : { advice: "remove the data directory" };
     core.local.ports.log.warn(reason, { "data-dir": core.local.options.dataDir, ...advice });
-    this.#removal = core.local.ports.clock.setTimer(removalDelayMs, onRemoved);
+
+    const { events, ports } = core.local;
+    this.#removal = ports.clock.setTimer(departureMs, () => {
+      // The leader no longer serves this member, so fail the remaining requests instead of letting them time out.
+      core.requests.failAll();
+      events.ticked.subscribe(() => core.requests.failAll());
+      onRemoved();
+    });
+    this.#changeProposals.completeOwnRemoval();
+    events.removed.emit();
   }
 }
 

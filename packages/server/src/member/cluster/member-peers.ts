@@ -18,6 +18,7 @@ import { isExemptEntry } from "../requests/pause-exemptions.ts";
 import type { Services } from "../services.ts";
 import type { SnapshotExchange } from "../snapshot/snapshot-exchange.ts";
 import { serveSnapshotRequest, snapshotRequestPrefix } from "../snapshot/snapshot-request.ts";
+import type { Departures } from "./departures.ts";
 import type { ExtensionFence } from "./extension-fence.ts";
 import { type PeerResponseParts, servePeer } from "./peer-requests.ts";
 
@@ -30,6 +31,7 @@ export interface MemberPeersParts extends PeerResponseParts {
   readonly snapshots: SnapshotExchange;
   readonly earlyElection: EarlyElection;
   readonly fence: ExtensionFence;
+  readonly departures: Departures;
   readonly witness: WitnessLink;
   readonly services: Pick<Services, "writePause">;
   /** Called when a peer reports that this member was removed. */
@@ -49,7 +51,7 @@ export class MemberPeers implements PeerReceiver {
   handler: ((request: PeerRequest) => Promise<PeerResponse> | undefined) | undefined;
   filter: MessageFilter | undefined;
   readonly #parts: MemberPeersParts;
-  readonly #admits = (message: Message) => !this.#isUnwantedProposal(message) && (this.filter?.admits(message) ?? true);
+  readonly #admits = (message: Message) => this.#isWanted(message) && (this.filter?.admits(message) ?? true);
 
   constructor(parts: MemberPeersParts) {
     this.#parts = parts;
@@ -63,9 +65,9 @@ export class MemberPeers implements PeerReceiver {
 
   /** Updates the network's peers after a membership change. `before` is the previous member list. */
   follow(before: readonly ReadonlyMember[]): void {
-    const { network, membership, memberId } = this.#parts;
+    const { network, membership, memberId, departures } = this.#parts;
     for (const { id, peerUrls } of membership.members) if (id !== memberId) network.addPeer(id, peerUrls);
-    for (const { id } of before) if (membership.member(id) === undefined && id !== memberId) network.removePeer(id);
+    for (const { id } of before) if (membership.member(id) === undefined && id !== memberId) departures.removed(id);
   }
 
   onMessages(messages: readonly Message[]): void {
@@ -87,7 +89,7 @@ export class MemberPeers implements PeerReceiver {
   }
 
   onUnsupported(id: bigint): void {
-    this.#parts.fence.paused(id);
+    if (!this.#parts.departures.has(id)) this.#parts.fence.paused(id);
   }
 
   onGone(id: bigint): void {
@@ -112,20 +114,22 @@ export class MemberPeers implements PeerReceiver {
   }
 
   isRemoved(id: bigint): boolean {
-    return this.#parts.membership.isRemoved(id);
+    return this.#parts.membership.isRemoved(id) && !this.#parts.departures.has(id);
   }
 
   /**
-   * Returns whether a message carries writes while those are paused, or proposals from a sender that is not in the member list, such as a
-   * member that has joined a clone of this cluster. A real member is never mistaken for one: it forwards proposals only after it has
-   * heard from the leader, so the leader has already applied its addition.
+   * Returns false for writes while those are paused, and for proposals from a sender that is neither in the member list nor departing,
+   * such as a member that has joined a clone of this cluster. A real member is never mistaken for one: it forwards proposals only after
+   * it has heard from the leader, so the leader has already applied its addition.
    */
-  #isUnwantedProposal({ type, from, entries }: Message): boolean {
-    const { membership, services } = this.#parts;
-    if (type !== MessageType.prop && type !== forwardTypes.forward) return false;
+  #isWanted(message: Message): boolean {
+    const { membership, services, departures } = this.#parts;
+    const { type, from, entries } = message;
+    const isDeparting = departures.has(from);
+    if (isDeparting && !departures.admits(message)) return false;
+    if (type !== MessageType.prop && type !== forwardTypes.forward) return true;
 
-    return (
-      membership.member(from) === undefined || (services.writePause !== undefined && !entries.every(isExemptEntry))
-    );
+    const isKnown = isDeparting || membership.member(from) !== undefined;
+    return isKnown && (services.writePause === undefined || entries.every(isExemptEntry));
   }
 }
