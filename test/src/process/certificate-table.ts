@@ -39,6 +39,9 @@ const row = (validAs: Row["validAs"], ...chain: Certificate[]): Row => ({ validA
 const having = (name: string, value: string): Certificate => ({ extensions: { [name]: value } });
 const untrusted = { isTrusted: false };
 const lastCa = having("basicConstraints", "critical,CA:true,pathlen:0");
+/** Certificates whose issuer has been renewed with its key, and now has another key identifier or serial number. */
+const namingOldKeyId = having("authorityKeyIdentifier", "DER:3006800401020304");
+const namingOldSerial = having("authorityKeyIdentifier", "DER:3003820105");
 
 const rows: Readonly<Record<string, Row>> = {
   ordinary: row("both", {}, {}),
@@ -48,6 +51,9 @@ const rows: Readonly<Record<string, Row>> = {
   "the root sent along": row("both", { isSent: true }, {}, {}),
   "only the issuing CA trusted": row("both", untrusted, { isTrusted: true, isSent: false }, {}),
   "only itself trusted": row("both", untrusted, { isTrusted: true }),
+  "a CA that was renewed with another key identifier": row("both", {}, namingOldKeyId),
+  "a CA that was renewed with another serial number": row("both", {}, namingOldSerial),
+  "a renewed root above an intermediate": row("both", {}, namingOldKeyId, {}),
   "1,024-bit RSA": row("both", {}, { rsaBits: 1024 }),
   "any extended key usage": row("both", {}, {}, having("extendedKeyUsage", "anyExtendedKeyUsage")),
   "no key usage for signatures": row("both", {}, {}, { rsaBits: 1024, ...having("keyUsage", "keyEncipherment") }),

@@ -85,7 +85,10 @@ export class NodeByteStream implements ByteStream {
     if (this.#direct === undefined) socket.on("data", onChunk);
     else readDirectly(socket, onChunk);
     socket.on("drain", () => listener.onDrain());
-    socket.on("end", () => listener.onEnd());
+    socket.on("end", () => {
+      // If an earlier listener has destroyed the socket with an error, `onClose` reports that error.
+      if (!socket.errored) listener.onEnd();
+    });
     if (socket.closed) void Promise.resolve().then(() => listener.onClose(this.#error));
     else socket.on("close", () => listener.onClose(this.#error));
   }

@@ -9,6 +9,7 @@ import {
   type SecureContextOptions,
   type SecureVersion,
 } from "node:tls";
+import { hasAlternativeName } from "@etcd-ts/wire/node";
 import { JournalError } from "../../features/journal/index.ts";
 import type { ConnectionSettings, PostgresHost } from "./connection-settings.ts";
 
@@ -59,7 +60,9 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
     servername: isIP(host) === 0 ? host : undefined,
     rejectUnauthorized: trustsSystem || ca !== undefined,
     checkServerIdentity: (_name, certificate) =>
-      sslMode === "verify-full" || trustsSystem ? checkServerIdentity(host, certificate) : undefined,
+      (sslMode === "verify-full" || trustsSystem) && !(isIP(host) === 6 && hasAlternativeName(certificate, host))
+        ? checkServerIdentity(host, certificate)
+        : undefined,
   };
 }
 

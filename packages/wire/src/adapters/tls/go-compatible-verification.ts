@@ -4,6 +4,8 @@
  * - Among CAs with the same name, OpenSSL tries only the first unless certificates carry key identifiers.
  *   During a CA rotation that reuses the name and trusts both CAs, this would lock out half of the clients.
  * - OpenSSL treats a certificate with the same name as its CA (both `localhost`, for example) as self-signed.
+ * - OpenSSL finds an issuer by the key identifier and serial number that a certificate names, and Go by name and
+ *   signature. They differ for a CA that was renewed with its key.
  * - OpenSSL requires the `digitalSignature` key usage for clients; the example in the Kubernetes manual lacks it.
  *
  * The fallback builds its own path to a trusted CA, and checks signatures, validity, extended key usages and basic constraints
@@ -17,10 +19,13 @@ export type CertificatePurpose = "client" | "server";
 
 /** OpenSSL verification errors that can occur for a certificate that Go would accept. */
 const doubtful: readonly unknown[] = [
+  "CERT_HAS_EXPIRED",
   "CERT_SIGNATURE_FAILURE",
   "DEPTH_ZERO_SELF_SIGNED_CERT",
   "INVALID_PURPOSE",
   "SELF_SIGNED_CERT_IN_CHAIN",
+  "UNABLE_TO_GET_ISSUER_CERT",
+  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
 ];
 const anyPurpose = "2.5.29.37.0";
@@ -31,6 +36,9 @@ const purposes = { client: "1.3.6.1.5.5.7.3.2", server: "1.3.6.1.5.5.7.3.1" } as
  */
 const understood: readonly string[] = ["551d0f", "551d11", "551d13", "551d25"];
 const basicConstraints = "551d13";
+const keyUsage = "551d0f";
+/** The bits `keyCertSign` and `cRLSign` in the first byte of a key usage. */
+const signingUsages = 0x06;
 /** DER OIDs of name and policy constraints, which apply even if they are not marked as critical. */
 const otherConstraints: readonly string[] = ["551d1e", "551d24"];
 /** Accepted signature algorithms: RSA and ECDSA with SHA-2, and Ed25519. */
@@ -38,6 +46,11 @@ const soundSignature = /^(2a864886f70d01010[bcd]|2a8648ce3d04030[234]|2b6570)$/;
 const rsaBitsMin = 1024;
 /** Maximum number of intermediate certificates considered, which bounds the work that a remote peer can cause. */
 const intermediatesMax = 5;
+
+/** A certificate in DER. */
+interface Encoded {
+  readonly raw: Uint8Array;
+}
 
 /** A certificate that OpenSSL rejected, with the reason. */
 export interface RefusedCertificate {
@@ -59,9 +72,10 @@ export function hasTrustedPath(authorities: readonly X509Certificate[], refused:
   // Search breadth-first, so that each certificate is visited once, by the shortest path from the leaf.
   const reached = new Map([[leaf, 0]]);
   for (const [certificate, pathLength] of reached) {
+    // `ca` is false if the key usage forbids signing certificates.
     const isIssuer = (issuer: X509Certificate) =>
       issuer.ca &&
-      certificate.checkIssued(issuer) &&
+      (certificate.issuer === issuer.subject || certificate.checkIssued(issuer)) &&
       isSound(issuer, refused) &&
       pathLength <= pathLengthMaxOf(issuer) &&
       certificate.verify(issuer.publicKey);
@@ -102,18 +116,32 @@ function isPlain(certificate: X509Certificate): boolean {
 
 /** Returns a CA's path length constraint: the maximum number of intermediates below it, or infinity if there is no limit. */
 function pathLengthMaxOf(authority: X509Certificate): number {
-  const extension = extensionsOf(authority).find(({ content }) => idOf(content) === basicConstraints);
-  const [constraints] = derElements(derElements(extension?.content).at(-1)?.content);
-  const limit = derElements(constraints?.content).find(({ tag }) => tag === derTags.integer);
+  const limit = derElements(extensionValue(authority, basicConstraints)).find(({ tag }) => tag === derTags.integer);
 
   return limit?.content.reduce((value, byte) => 256 * value + byte, 0) ?? Number.POSITIVE_INFINITY;
 }
 
-function fieldsOf({ raw }: X509Certificate): DerElement[] {
+/** Returns true if a certificate is marked as a CA, or has a key usage for signing certificates or revocation lists. */
+export function maySign(certificate: Encoded): boolean {
+  const [first] = derElements(extensionValue(certificate, basicConstraints));
+  const isCa = first?.tag === derTags.boolean && first.content[0] !== 0;
+
+  // The first byte of a bit string counts its unused bits.
+  const usages = extensionValue(certificate, keyUsage)?.[1] ?? 0;
+  return isCa || (usages & signingUsages) !== 0;
+}
+
+/** Returns the content of the DER element that is the value of an extension, if the certificate has that extension. */
+function extensionValue(certificate: Encoded, id: string): Uint8Array | undefined {
+  const extension = extensionsOf(certificate).find(({ content }) => idOf(content) === id);
+  return derElements(derElements(extension?.content).at(-1)?.content)[0]?.content;
+}
+
+function fieldsOf({ raw }: Encoded): DerElement[] {
   return derElements(derElements(derElements(raw)[0]?.content)[0]?.content);
 }
 
-function extensionsOf(certificate: X509Certificate): DerElement[] {
+function extensionsOf(certificate: Encoded): DerElement[] {
   const extensions = fieldsOf(certificate).find(({ tag }) => tag === derTags.context3);
   return derElements(derElements(extensions?.content)[0]?.content);
 }

@@ -11,6 +11,7 @@ import {
   type SecureContextOptions,
   type TLSSocket,
 } from "node:tls";
+import { blameOnRejection, validityProblem } from "./own-expiry.ts";
 import { systemAndNodeAuthorities } from "./system-cas.ts";
 import { type KeyPair, readCertificates, readKeyPair, usableCertificates } from "./tls-files.ts";
 import { connectVerified, verifyRemote } from "./verify-remote.ts";
@@ -42,6 +43,8 @@ export interface TlsDialerOptions {
 interface Context {
   readonly secureContext: SecureContext;
   readonly authorities: () => readonly X509Certificate[];
+  /** The client's own certificate, followed by its issuers; empty if it has none. */
+  readonly ownChain: readonly X509Certificate[];
 }
 
 /** Opens verified TLS connections with one set of certificates. */
@@ -75,18 +78,27 @@ export class TlsDialer {
 
   /** Opens a TLS connection and verifies the server's certificate. Throws if OpenSSL refuses the client's own certificate or key. */
   connect(options: ConnectionOptions): TLSSocket {
-    const { serverName, insecureSkipVerify } = this.#options;
-    const { secureContext, authorities } = this.#currentContext();
+    const { serverName, insecureSkipVerify, certFile = "" } = this.#options;
+    const { secureContext, authorities, ownChain } = this.#currentContext();
     const host = serverName || options.host || "localhost";
     // SNI does not allow IP addresses (RFC 6066 section 3). The certificate is still verified against the address.
     const servername = isIP(host) === 0 ? host : "";
 
-    return connectVerified({ ...options, secureContext, servername }, (socket, verdict) => {
+    const connection = connectVerified({ ...options, secureContext, servername }, (socket, verdict) => {
       if (insecureSkipVerify === true || process.env["NODE_TLS_REJECT_UNAUTHORIZED"] === "0") return undefined;
 
       const remote = verifyRemote(socket, { ...verdict, host, authorities, wallMs: Date.now() });
       return "names" in remote ? undefined : remote;
     });
+
+    const problem = validityProblem(ownChain, certFile);
+    if (problem !== undefined) blameOnRejection(connection, problem);
+    return connection;
+  }
+
+  /** Returns when the client's own certificate chain expires, in Unix milliseconds. Returns infinity if it has none. */
+  ownExpiryMs(): number {
+    return Math.min(...this.#currentContext().ownChain.map(({ validTo }) => Date.parse(validTo)));
   }
 
   /** Returns the options with which `https.request` connects through this dialer. */
@@ -127,7 +139,9 @@ export class TlsDialer {
       parsed ??= ca?.flatMap(usableCertificates) ?? [];
       return parsed;
     };
-    return { secureContext, authorities };
+
+    const ownChain = this.#own?.value.chain ?? usableCertificates(Buffer.from(this.#options.cert ?? ""));
+    return { secureContext, authorities, ownChain };
   }
 
   /** Returns the trusted CAs in PEM, or undefined to use Node's default CA store. */

@@ -12,6 +12,8 @@ for (const [subjectaltname, host, matches] of [
   ["DNS:*.etcd.svc", "a.etcd.svc", true],
   ["IP Address:10.0.0.1", "10.0.0.1", true],
   ["IP Address:0:0:0:0:0:0:0:1", "::1", true],
+  ["DNS:a, IP Address:2001:DB8:0:0:0:0:0:A", "2001:db8::0:a", true],
+  ["IP Address:FE80:0:0:0:0:0:0:1", "fe80::1%eth0", true],
   ["IP Address:0:0:0:0:0:0:0:1", "::2", false],
   ["IP Address:10.0.0.1", "common-name", false],
 ] as const) {

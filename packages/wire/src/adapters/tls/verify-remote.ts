@@ -1,5 +1,6 @@
 /** Verifies the certificate of the other end of a TLS connection, for members, proxies, tools and the client library alike. */
 import type { X509Certificate } from "node:crypto";
+import { isIPv6, SocketAddress } from "node:net";
 import { type ConnectionOptions, checkServerIdentity, connect, type PeerCertificate, type TLSSocket } from "node:tls";
 import { certificateOf } from "../node-byte-stream.ts";
 import { type CertificatePurpose, hasTrustedPath } from "./go-compatible-verification.ts";
@@ -59,6 +60,12 @@ function takeChain(socket: TLSSocket): X509Certificate[] {
 
 /** Returns true if a subject alternative name (SAN) of the certificate matches a host name or IP address. */
 export function hasAlternativeName(certificate: PeerCertificate, host: string): boolean {
+  // Compare IPv6 addresses here, because `checkServerIdentity` matches none in some releases of Node 22, 24 and 26.
+  if (isIPv6(host)) {
+    const { ipAddresses } = certificateOf(undefined, certificate.subjectaltname);
+    return ipAddresses.some((address) => isIPv6(address) && canonicalIpv6(address) === canonicalIpv6(host));
+  }
+
   const withoutSubject = { ...certificate, subject: {} } as PeerCertificate;
   if (checkServerIdentity(host, withoutSubject) === undefined) return true;
 
@@ -68,6 +75,11 @@ export function hasAlternativeName(certificate: PeerCertificate, host: string): 
 
   const { dnsNames } = certificateOf(undefined, certificate.subjectaltname);
   return dnsNames.some((name) => name.toLowerCase() === `*.${domain}`);
+}
+
+/** Returns the shortest spelling of an IPv6 address, without its zone. */
+function canonicalIpv6(address: string): string {
+  return new SocketAddress({ address: address.replace(/%.*/, ""), family: "ipv6" }).address;
 }
 
 /**
