@@ -132,7 +132,9 @@ export function readEnvironment(
     known.add(name);
     if (flags.isSet(flag.name)) {
       const reason = "conflicting environment variable is shadowed by corresponding command-line flag";
-      throw new ExitError(exitCodes.error, `${name}: ${reason} (either unset environment variable or disable flag)`);
+      const override = flag.name === "endpoints" ? `, or use --${overrideEndpointsFlag.name} instead` : "";
+      const remedy = `(either unset environment variable or disable flag)${override}`;
+      throw new ExitError(exitCodes.error, `${name}: ${reason} ${remedy}`);
     }
 
     const problem = value === "" ? undefined : flags.set(flag, value);

@@ -1,10 +1,12 @@
 /** `etcdctl snapshot save`, and the `restore` and `status` subcommands that etcd 3.6 moved to `etcdutl`. */
-import { services } from "@etcd-ts/client";
+import { type EtcdClient, services } from "@etcd-ts/client";
 import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import { fileErrorText } from "../text/index.ts";
 import { backupStatusCommand } from "./backup-status.ts";
+import { reasonOf } from "./contacts.ts";
 import { errorText } from "./error-text.ts";
+import { variableOf } from "./global-flags.ts";
 import { helpTitles } from "./help-titles.ts";
 import { ProgressLine } from "./progress-line.ts";
 import type { Session } from "./session.ts";
@@ -29,13 +31,7 @@ const saveCommand: Command<Session> = {
       throw new ExitError(exitCodes.badArgs, "snapshot save expects one argument <filename>");
     }
 
-    const { endpoints } = await session.cluster();
-    if (endpoints.length !== 1) {
-      const given = `[${endpoints.join(" ")}]`;
-      throw failure(`snapshot must be requested to one selected node, not multiple ${given}`);
-    }
-
-    const version = await saveSnapshot(session, path);
+    const version = await saveSnapshot(session, { path, client: await connectToSource(session) });
     session.shell.out(`Snapshot saved at ${path}\n`);
     if (version !== "") session.shell.out(`Server version ${version}\n`);
   },
@@ -43,8 +39,33 @@ const saveCommand: Command<Session> = {
 
 const failure = (reason: string): ExitError => new ExitError(exitCodes.interrupted, reason);
 
+/**
+ * Returns a client of the one member to save. Several endpoints in a flag are an error, as in etcd. Those in the
+ * environment name the cluster for all commands, so the first member that is up to date is chosen.
+ */
+async function connectToSource(session: Session): Promise<EtcdClient> {
+  const cluster = await session.cluster();
+  if (cluster.endpoints.length === 1) return session.client();
+
+  const reason = `snapshot must be requested to one selected node, not multiple [${cluster.endpoints.join(" ")}]`;
+  const isFromEnvironment = session.shell.env[variableOf("endpoints")] && !session.flags.isSet("override-endpoints");
+  if (!isFromEnvironment) throw failure(reason);
+
+  for (const endpoint of cluster.endpoints) {
+    const client = await session.connect({ ...cluster, endpoints: [endpoint] });
+    try {
+      await client.call(services.Cluster.MemberList, { linearizable: true }, { timeoutMs: session.timeoutMs });
+      session.shell.err(`Saving the snapshot of ${endpoint}\n`);
+      return client;
+    } catch (error) {
+      session.shell.err(`Warning: skipping ${endpoint}: ${reasonOf(error)}\n`);
+    }
+  }
+  throw failure(`${reason}, and none is known to be up to date: select one with --override-endpoints`);
+}
+
 /** Saves to a temporary file and renames it at the end, so that the file is never partial. Returns the server's version. */
-async function saveSnapshot(session: Session, path: string): Promise<string> {
+async function saveSnapshot(session: Session, { path, client }: { path: string; client: EtcdClient }): Promise<string> {
   const { shell, flags } = session;
   const partPath = `${path}.part`;
   const file = await shell.createFile(partPath).catch((error: Error) => {
@@ -56,7 +77,7 @@ async function saveSnapshot(session: Session, path: string): Promise<string> {
   let done = 0;
   let version = "";
   try {
-    const stream = (await session.client()).stream(services.Maintenance.Snapshot, { timeoutMs });
+    const stream = client.stream(services.Maintenance.Snapshot, { timeoutMs });
     void stream.send({});
     stream.finish();
 
