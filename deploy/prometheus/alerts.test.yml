@@ -273,3 +273,42 @@ tests:
       - expr: 'count by (job) (ALERTS{alertname="EtcdSlowJournal", alertstate="firing"})'
         eval_time: 30m
         exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - { series: 'etcd_tls_certificate_expiration_timestamp_seconds{job="etcd", instance="a"}', values: 2400000x30 }
+      - { series: 'etcd_tls_certificate_expiration_timestamp_seconds{job="etcd-healthy", instance="a"}', values: 2500000x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdCertificateExpiresSoon", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdCertificateExpiring
+    interval: 1m
+    input_series:
+      - { series: 'etcd_tls_certificate_expiration_timestamp_seconds{job="etcd", instance="a"}', values: 250000x30 }
+      - { series: 'etcd_tls_certificate_expiration_timestamp_seconds{job="etcd-healthy", instance="a"}', values: 270000x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdCertificateExpiring", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdTlsFileUnusable
+    interval: 1m
+    input_series:
+      - { series: 'etcd_tls_unusable_files{job="etcd", instance="a"}', values: 1x30 }
+      - { series: 'etcd_tls_unusable_files{job="etcd-healthy", instance="a"}', values: 0x28 1x2 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdTlsFileUnusable", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]
+  - name: EtcdRevocationsDiffer
+    interval: 1m
+    input_series:
+      - { series: 'etcd_tls_revocations{job="etcd", instance="a", port="client"}', values: 1x30 }
+      - { series: 'etcd_tls_revocations{job="etcd", instance="b", port="client"}', values: 0x30 }
+      - { series: 'etcd_tls_revocations{job="etcd-healthy", instance="a", port="client"}', values: 2x30 }
+      - { series: 'etcd_tls_revocations{job="etcd-healthy", instance="b", port="client"}', values: 2x30 }
+      - { series: 'etcd_tls_revocations{job="etcd-healthy", instance="b", port="peer"}', values: 0x30 }
+    promql_expr_test:
+      - expr: 'count by (job) (ALERTS{alertname="EtcdRevocationsDiffer", alertstate="firing"})'
+        eval_time: 30m
+        exp_samples: [{ labels: '{job="etcd"}', value: 1 }]

@@ -183,3 +183,31 @@ groups:
         annotations:
           summary: The p99 latency of journal appends is above 100 ms.
           description: Check the commit latency of PostgreSQL, its synchronous standbys and the network to it.
+      - alert: EtcdCertificateExpiresSoon
+        expr: 'etcd_tls_certificate_expiration_timestamp_seconds - time() < 28 * 86400'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate that etcd uses expires within 28 days.
+          description: Renew it, and the clients' certificates too; no restart is needed. For a cluster from etcdutl init, see docs/init.md.
+      - alert: EtcdCertificateExpiring
+        expr: 'etcd_tls_certificate_expiration_timestamp_seconds - time() < 3 * 86400'
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: A certificate that etcd uses expires within 3 days, or has expired.
+          description: New connections fail once it has expired, even while /readyz passes. Renew it now; see docs/init.md.
+      - alert: EtcdTlsFileUnusable
+        expr: 'etcd_tls_unusable_files > 0'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member cannot load a certificate, a key or a revocation list.
+          description: It keeps the previous content, and may fail at its next start. Run etcdctl doctor for the file and the reason.
+      - alert: EtcdRevocationsDiffer
+        expr: 'etcd_tls_revocations < on (job, port) group_left max by (job, port) (etcd_tls_revocations)'
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: An etcd member enforces fewer certificate revocations than the others.
+          description: A revoked certificate still works on it. Copy the newest revocation list to it, and run etcdctl doctor.

@@ -82,6 +82,7 @@ export {
   type Backend,
   type Bucket,
   buckets,
+  type CertificateFacts,
   type Clock,
   type Disk,
   type DiskDone,
@@ -99,9 +100,12 @@ export {
   type PeerResponse,
   /** @deprecated Use `PeerResponse`. */
   type PeerResponse as PeerAnswer,
+  type PortTls,
   type Random,
   silentLogger,
   type Timer,
+  type TlsReport,
+  tlsReportPath,
 } from "./ports/index.ts";
 
 /** A member with all features, as `startMember` returns it. */
@@ -109,4 +113,5 @@ export type Member = FullMember;
 
 /** The class of every member, for `instanceof`. */
 export const Member = MemberClass;
+export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";

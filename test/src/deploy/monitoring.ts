@@ -12,6 +12,8 @@ import { deployDir, imagePath, output, Service } from "./programs.ts";
 const rules = join(deployDir, "prometheus/alerts.yml");
 /** Metrics that appear only after the first failure of the kind that they count. */
 const failureMetrics = ["etcd_network_disconnected_peers_total"];
+/** The prefix of the metrics that need TLS. `provision/second-year.test.ts` reads those from a member. */
+const tlsPrefix = "etcd_tls_";
 
 /** Checks the alert rules and the Grafana dashboard against clusters under load. */
 export async function checkMonitoring(dir: string): Promise<void> {
@@ -84,7 +86,7 @@ function queries(): string[] {
   return [
     ...expressions.map((expression) => expression.replaceAll("$job", "etcd.*").replaceAll("$__rate_interval", "1m")),
     jobsFrom,
-    ...metrics.filter((metric) => !failureMetrics.includes(metric)),
+    ...metrics.filter((metric) => !failureMetrics.includes(metric) && !metric.startsWith(tlsPrefix)),
   ];
 }
 

@@ -39,6 +39,7 @@ const sections: readonly (readonly [string, RegExp])[] = [
   ["Quotas and rate limits", /^etcd_server_(prefix_quota|rate_limit)/],
   ["Overload", /^etcd_server_(memory_|reads_|requests_)/],
   ["Server", /^etcd_(server|cluster|ts)_/],
+  ["TLS", /^etcd_tls_/],
   ["Store", /^etcd_mvcc_/],
   ["Disk", /^etcd_(disk|snap)_/],
   ["Requests", /^(grpc|etcd_http|promhttp)_/],

@@ -23,6 +23,7 @@ import type {
   UseArchive,
 } from "../ports/index.ts";
 import { textOf } from "../text/index.ts";
+import { certificateExpiries } from "./certificate-expiries.ts";
 import { fetchPage, timerMaxMs } from "./fetch-page.ts";
 import { Input } from "./input.ts";
 import { createFileWriter } from "./node-file-writer.ts";
@@ -222,6 +223,10 @@ export class NodeShell implements Shell {
 
   openTransport(tls: PageTls): Transport {
     return new SocketTransport(openDialer(tls));
+  }
+
+  certificateExpiries(file: string): number[] {
+    return certificateExpiries(file);
   }
 
   fetchPage(request: PageRequest): Promise<PageResponse> {

@@ -102,6 +102,8 @@ export interface Shell {
    * Without this method, a client reads the files once, through `readFile`.
    */
   openTransport?(tls: PageTls): Transport;
+  /** Returns when each certificate in a regular file expires, in Unix milliseconds; none if the file is unusable. */
+  certificateExpiries?(file: string): number[];
   /** Replacements for the clock and the random source of clients, which a deterministic simulation needs. */
   readonly clientPorts?: Pick<ClientPorts, "clock" | "random">;
 }

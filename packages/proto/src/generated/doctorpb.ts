@@ -340,6 +340,7 @@ export interface MemberReport {
   targetVoters: number;
   security: Security | undefined;
   backupUrl: string;
+  trust: Trust[];
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -377,6 +378,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     targetVoters: init.targetVoters ?? 0,
     security: init.security,
     backupUrl: init.backupUrl ?? "",
+    trust: init.trust ?? [],
   };
 }
 
@@ -415,11 +417,13 @@ export function sizeMemberReport(message: MemberReport): number {
   { const v = message.targetVoters; if (v !== 0) { size += 2 + sizeOfVarint32(v); } }
   { const v = message.security; if (v !== undefined) { const n = sizeSecurity(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.backupUrl; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
+  for (const v of message.trust) { const n = sizeTrust(v); size += 2 + sizeOfVarint32(n) + n; }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  for (let i = message.trust.length - 1; i >= 0; i--) { const v = message.trust[i]!; const q = p; p = writeTrust(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 194; }
   { const v = message.backupUrl; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 138; } }
   { const v = message.security; if (v !== undefined) { const q = p; p = writeSecurity(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 130; } }
   { const v = message.targetVoters; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 1; bytes[--p] = 248; } }
@@ -490,6 +494,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   let targetVoters: number = base === undefined ? 0 : base.targetVoters;
   let security: Security | undefined = base?.security;
   let backupUrl: string = base === undefined ? "" : base.backupUrl;
+  const trust: Trust[] = base === undefined ? [] : base.trust;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -526,10 +531,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 248: targetVoters = readUint32(r, end); break;
       case 258: security = readSecurity(r, enter(r, end), security); leave(r); break;
       case 266: backupUrl = readString(r, end); break;
+      case 322: trust.push(readTrust(r, enter(r, end))); leave(r); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, trust, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -567,6 +573,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 31, protoName: "target_voters", localName: "targetVoters", goName: "TargetVoters", type: "uint32", repeated: false, packed: false, presence: "implicit" },
   { number: 32, protoName: "security", localName: "security", goName: "Security", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Security },
   { number: 33, protoName: "backup_url", localName: "backupUrl", goName: "BackupUrl", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 40, protoName: "trust", localName: "trust", goName: "Trust", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Trust },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.Security. */
@@ -892,6 +899,102 @@ export const Certificate: Codec<Certificate> = defineMessage<Certificate>("docto
   { number: 3, protoName: "expires_ms", localName: "expiresMs", goName: "ExpiresMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
   { number: 4, protoName: "error", localName: "error", goName: "Error", type: "string", repeated: false, packed: false, presence: "implicit" },
 ], { create: createCertificate, size: sizeCertificate, write: writeCertificate, read: readCertificate });
+
+/** Message doctorpb.Trust. */
+export interface Trust {
+  port: string;
+  caCount: number;
+  caDigest: string;
+  revocationCount: number;
+  revocationDigest: string;
+  crlFile: string;
+  crlError: string;
+  memoryError: string;
+  missingFromCrl: number;
+}
+
+export function createTrust(init: Partial<Trust> = {}): Trust {
+  return {
+    port: init.port ?? "",
+    caCount: init.caCount ?? 0,
+    caDigest: init.caDigest ?? "",
+    revocationCount: init.revocationCount ?? 0,
+    revocationDigest: init.revocationDigest ?? "",
+    crlFile: init.crlFile ?? "",
+    crlError: init.crlError ?? "",
+    memoryError: init.memoryError ?? "",
+    missingFromCrl: init.missingFromCrl ?? 0,
+  };
+}
+
+export function sizeTrust(message: Trust): number {
+  let size = 0;
+  { const v = message.port; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.caCount; if (v !== 0) { size += 1 + sizeOfVarint32(v); } }
+  { const v = message.caDigest; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.revocationCount; if (v !== 0) { size += 1 + sizeOfVarint32(v); } }
+  { const v = message.revocationDigest; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.crlFile; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.crlError; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.memoryError; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.missingFromCrl; if (v !== 0) { size += 1 + sizeOfVarint32(v); } }
+  return size;
+}
+
+export function writeTrust(message: Trust, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.missingFromCrl; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 72; } }
+  { const v = message.memoryError; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 66; } }
+  { const v = message.crlError; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 58; } }
+  { const v = message.crlFile; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 50; } }
+  { const v = message.revocationDigest; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; } }
+  { const v = message.revocationCount; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 32; } }
+  { const v = message.caDigest; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
+  { const v = message.caCount; if (v !== 0) { p = writeVarint32(bytes, p, v); bytes[--p] = 16; } }
+  { const v = message.port; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readTrust(r: Reader, end: number): Trust {
+  let port: string = "";
+  let caCount: number = 0;
+  let caDigest: string = "";
+  let revocationCount: number = 0;
+  let revocationDigest: string = "";
+  let crlFile: string = "";
+  let crlError: string = "";
+  let memoryError: string = "";
+  let missingFromCrl: number = 0;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: port = readString(r, end); break;
+      case 16: caCount = readUint32(r, end); break;
+      case 26: caDigest = readString(r, end); break;
+      case 32: revocationCount = readUint32(r, end); break;
+      case 42: revocationDigest = readString(r, end); break;
+      case 50: crlFile = readString(r, end); break;
+      case 58: crlError = readString(r, end); break;
+      case 66: memoryError = readString(r, end); break;
+      case 72: missingFromCrl = readUint32(r, end); break;
+      default: skipField(r, tag, { end, type: Trust });
+    }
+  }
+  return { port, caCount, caDigest, revocationCount, revocationDigest, crlFile, crlError, memoryError, missingFromCrl, };
+}
+
+/** Codec of doctorpb.Trust. */
+export const Trust: Codec<Trust> = defineMessage<Trust>("doctorpb.Trust", [
+  { number: 1, protoName: "port", localName: "port", goName: "Port", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "ca_count", localName: "caCount", goName: "CaCount", type: "uint32", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "ca_digest", localName: "caDigest", goName: "CaDigest", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "revocation_count", localName: "revocationCount", goName: "RevocationCount", type: "uint32", repeated: false, packed: false, presence: "implicit" },
+  { number: 5, protoName: "revocation_digest", localName: "revocationDigest", goName: "RevocationDigest", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 6, protoName: "crl_file", localName: "crlFile", goName: "CrlFile", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 7, protoName: "crl_error", localName: "crlError", goName: "CrlError", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 8, protoName: "memory_error", localName: "memoryError", goName: "MemoryError", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 9, protoName: "missing_from_crl", localName: "missingFromCrl", goName: "MissingFromCrl", type: "uint32", repeated: false, packed: false, presence: "implicit" },
+], { create: createTrust, size: sizeTrust, write: writeTrust, read: readTrust });
 
 /** Message doctorpb.Space. */
 export interface Space {

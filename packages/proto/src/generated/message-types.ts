@@ -40,6 +40,7 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   doctorpb.ActiveAlarm,
   doctorpb.Setting,
   doctorpb.Certificate,
+  doctorpb.Trust,
   doctorpb.Space,
   doctorpb.Problem,
   doctorpb.Quarantine,

@@ -64,6 +64,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   const ordersReads = flags["experimental-serializable-ordering"];
   const proxy = createProxy({ server, client, clock, namespace: flags.namespace, registration, ordersReads });
   declareProxyMetrics(monitoring.metrics, proxy);
+  if (flags.cert !== "") monitoring.tlsStatus.declareExpiry("upstream", "client", () => dialer.ownExpiryMs());
 
   const siteWith = (more: readonly HttpRoute[]) => {
     const routes = [monitoring.metricsPage, ...more];
@@ -71,7 +72,7 @@ async function serve(flags: ProxyFlags, log: Logger): Promise<void> {
   };
   const site = siteWith(flags["enable-pprof"] ? [monitoring.profiles] : []);
   const open = (where: Place, targets: PageServer) => openProxyListener({ ...where, targets, clock, log });
-  const place = { ...placeOf(flags["listen-addr"]), tls: serverTls(flags) };
+  const place = { ...placeOf(flags["listen-addr"]), tls: serverTls(flags), tlsStatus: monitoring.tlsStatus };
   const listener = await open(place, new PageServer({ ...site, grpc: server }));
   const metrics = flags["metrics-addr"];
   const pages = metrics === "" ? undefined : await open(placeOfPages(metrics, flags), new PageServer(siteWith([])));

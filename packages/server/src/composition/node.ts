@@ -3,6 +3,7 @@
  * logger, monitoring, signal handling and discovery that a proxy shares with the server.
  */
 export {
+  describeCertificate,
   guardingOwners,
   handleDaemonSignals,
   NodeClock,
@@ -13,6 +14,7 @@ export {
   openWitnessStore,
   PageServer,
   PinoLogger,
+  parseRevocationLists,
   type ServiceState,
   tryLockDescriptor,
 } from "../adapters/index.ts";

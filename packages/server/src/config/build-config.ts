@@ -307,6 +307,7 @@ function readTls(settings: Settings, { side, dataDir }: { side: "client" | "peer
     allowedHostnames: settings.list(`${side}-cert-allowed-hostname`),
     allowedCommonNames: settings.list(`${side}-cert-allowed-cn`),
     allowedUris: settings.list(`${side}-cert-allowed-uri`),
+    usesSpiffe: side === "client" && settings.switch("client-cert-spiffe"),
     autoTls: settings.switch(`${prefix}auto-tls`),
     selfSignedValidityYears: settings.number("self-signed-cert-validity"),
     cipherSuites: settings.list("cipher-suites").flatMap((name) => openSslCipherName(name) || []),

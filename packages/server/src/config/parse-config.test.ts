@@ -434,6 +434,7 @@ test("the client TLS flags are parsed into clientTls", () => {
     allowedHostnames: ["a", "b"],
     allowedCommonNames: ["e"],
     allowedUris: [],
+    usesSpiffe: false,
     autoTls: false,
     selfSignedValidityYears: 1,
     cipherSuites: ["AES128-SHA"],

@@ -74,7 +74,15 @@ export type { LocatedRecord, MaybeThreaded, RemoteKvs } from "./remote-kvs.ts";
 export { type NetworkFaults, SimulatedNetwork, type SimulatedNetworkParts } from "./simulated-network.ts";
 export { type PairSlice, SlicedPairs, sliced, slicesOf } from "./sliced-pairs.ts";
 export { readTextFile, replaceTextFile } from "./text-files.ts";
-export type { TlsConfig, TlsVersion } from "./tls.ts";
+export {
+  type CertificateFacts,
+  type PortTls,
+  type TlsConfig,
+  type TlsFileKind,
+  type TlsReport,
+  type TlsVersion,
+  tlsReportPath,
+} from "./tls.ts";
 export type { SignedUser, SigningConfig, TokenSigner, VerifiedToken } from "./token-signer.ts";
 export type { WebClient, WebRequest, WebResponse } from "./web-client.ts";
 export { type Swap, type VersionedObject, type WitnessStore, witnessObjectBytesMax } from "./witness-store.ts";

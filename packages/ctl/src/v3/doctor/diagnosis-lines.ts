@@ -3,13 +3,12 @@ import type { Diagnosis } from "@etcd-ts/server";
 
 /** Returns the lines of a diagnosis, each with its line feed: the verdict, the findings, the members and the remarks. */
 export function diagnosisLines({ status, summary, findings, members, unchecked, notes }: Diagnosis): string[] {
-  const release = unchecked.some(({ check }) => check === "security") ? "1.2" : "1.1";
   const hasQuorumFault = findings.some(({ check, severity }) => check === "quorum" && severity === "critical");
   const remarks = [
     ...members.map(memberLine),
     ...unchecked.map(({ check, members }) => `not fully checked: ${check} of ${members.join(", ")}`),
     ...(unchecked.length > 0 && !hasQuorumFault
-      ? [`A full check needs etcd-ts ${release} or later on the member, and the role root.`]
+      ? ["A full check needs the current release of etcd-ts on the member, and the role root."]
       : []),
     ...notes.map((note) => `note: ${note}`),
   ];

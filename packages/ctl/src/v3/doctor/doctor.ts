@@ -16,6 +16,7 @@ import type { Session } from "../session.ts";
 import { accessOf } from "./access-of.ts";
 import { diagnosisLines } from "./diagnosis-lines.ts";
 import { examineEndpoints, NoExaminationError } from "./examine-cluster.ts";
+import { withOwnCertificates } from "./own-certificates.ts";
 
 /** The exit code for each result, as defined for Nagios plugins. */
 const exitCodeOf = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
@@ -59,7 +60,7 @@ checks could not run, as on Go etcd. The security check changes the exit code on
     if (unknown !== undefined)
       throw new ExitError(exitCodes.badArgs, `unknown check "${unknown}": use ${checkNames.join(", ")}`);
 
-    const diagnosis = await diagnoseCluster(session, skipped);
+    const diagnosis = await withOwnCertificates(session, await diagnoseCluster(session, skipped));
     session.show({ simple: () => diagnosisLines(diagnosis), json: () => JSON.stringify(diagnosis) });
 
     const isAllowed = diagnosis.status === "unknown" && diagnosis.unchecked.length > 0 && flags.isOn("allow-unchecked");

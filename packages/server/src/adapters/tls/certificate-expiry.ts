@@ -7,6 +7,7 @@ import type { doctorpb } from "@etcd-ts/proto";
 import { readCertificates, readKeyPair } from "@etcd-ts/wire/node";
 import type { TlsConfig } from "../../ports/index.ts";
 import { absolutePath } from "../absolute-path.ts";
+import { bundleExpiryMs, chainExpiryMs } from "./describe-certificates.ts";
 
 /**
  * Returns the expiry time of each configured certificate file, with its flag name, to which `prefix` is prepended.
@@ -14,7 +15,7 @@ import { absolutePath } from "../absolute-path.ts";
  */
 export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): doctorpb.Certificate[] {
   const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = config;
-  let own: X509Certificate | undefined;
+  let own: readonly X509Certificate[] = [];
 
   const entry = (flag: string, file: string, read: () => number): doctorpb.Certificate[] => {
     if (file === "") return [];
@@ -27,22 +28,12 @@ export function certificateExpiries(config: TlsConfig, prefix: "" | "peer-"): do
 
   return [
     ...entry("cert-file", certFile, () => {
-      const { chain } = readKeyPair({ certFile, keyFile });
-      own = chain.at(-1);
-      return Math.min(...chain.map(expiryOf));
+      own = readKeyPair({ certFile, keyFile }).chain;
+      return chainExpiryMs(own);
     }),
     ...entry("client-cert-file", clientCertFile, () =>
-      Math.min(...readKeyPair({ certFile: clientCertFile, keyFile: clientKeyFile }).chain.map(expiryOf)),
+      chainExpiryMs(readKeyPair({ certFile: clientCertFile, keyFile: clientKeyFile }).chain),
     ),
-    // A CA bundle still contains the old CAs during a rotation, so report the expiry of the CA that issued this member's certificate.
-    ...entry("trusted-ca-file", trustedCaFile, () => {
-      const all = readCertificates(trustedCaFile);
-      const issuers = all.filter((ca) => own?.checkIssued(ca) === true && own.verify(ca.publicKey));
-      return Math.max(...(issuers.length > 0 ? issuers : all).map(expiryOf));
-    }),
+    ...entry("trusted-ca-file", trustedCaFile, () => bundleExpiryMs(readCertificates(trustedCaFile), own)),
   ];
-}
-
-function expiryOf({ validTo }: X509Certificate): number {
-  return Date.parse(validTo);
 }

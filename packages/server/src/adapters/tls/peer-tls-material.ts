@@ -11,13 +11,14 @@ import { openTlsMaterial, TlsMaterial, type TlsMaterialOptions } from "./tls-mat
 export class PeerTlsMaterial {
   /** TLS material for the peer listeners. */
   readonly server: TlsMaterial;
-  readonly #client: TlsMaterial;
+  /** TLS material for outgoing connections. */
+  readonly client: TlsMaterial;
   readonly #verifies: boolean;
 
   /** `client` differs from `server` if a separate client certificate is configured for outgoing connections. */
   constructor(options: { readonly server: TlsMaterial; readonly client: TlsMaterial; readonly verifies: boolean }) {
     this.server = options.server;
-    this.#client = options.client;
+    this.client = options.client;
     this.#verifies = options.verifies;
   }
 
@@ -26,11 +27,11 @@ export class PeerTlsMaterial {
    * data is sent and the socket is destroyed with etcd's error text.
    */
   connect(options: ConnectionOptions): TLSSocket {
-    const { secureContext } = this.#client.current();
+    const { secureContext } = this.client.current();
 
     return connectVerified({ ...options, secureContext }, (socket, verdict) => {
       // As in etcd, both ends of a peer connection check the names in the certificate.
-      const refusal = this.#verifies ? this.#client.current().refuse(socket, verdict) : undefined;
+      const refusal = this.#verifies ? this.client.current().refuse(socket, verdict) : undefined;
       return refusal === undefined ? undefined : new Error(refusal);
     });
   }

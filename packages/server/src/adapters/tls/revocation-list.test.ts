@@ -5,8 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { serialOf } from "../../lib/revoked-serials.ts";
 import { Authority } from "../testing/authority.ts";
-import { readRevokedSerials, serialOf } from "./revocation-list.ts";
+import { readRevocationLists } from "./revocation-list.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "crl-"));
 after(() => rmSync(dir, { recursive: true }));
@@ -18,7 +19,7 @@ before(async () => {
 
 function revoked(content: string | Uint8Array): string[] {
   writeFileSync(join(dir, "crl"), content);
-  return [...readRevokedSerials(join(dir, "crl"))];
+  return readRevocationLists(join(dir, "crl")).flatMap(({ serials }) => serials);
 }
 
 const toPem = (der: Uint8Array) =>

@@ -1,41 +1,53 @@
 /**
- * Reads certificate revocation lists (CRLs; RFC 5280, section 5). As in etcd, only the serial numbers are used. The
- * issuer and expiry of a list are not checked, so a stale list does not lock out clients.
+ * Reads certificate revocation lists (CRLs; RFC 5280, section 5). As in etcd, the signature, issuer and expiry of a
+ * list are not checked, so a stale list does not lock out clients.
  *
  *   CertificateList { tbsCertList { version?, signature, issuer, thisUpdate, nextUpdate?, revoked { { serial, … }* }?, … }, … }
  */
 import { type DerElement, derElements, derTags, explained, pemBlocks } from "@etcd-ts/wire/node";
+import { serialOf } from "../../lib/revoked-serials.ts";
 
-/**
- * Returns the revoked serial numbers in a file, normalized by `serialOf`. Accepts one CRL in DER or one or more in PEM,
- * and throws otherwise.
- */
-export function readRevokedSerials(crlFile: string): ReadonlySet<string> {
-  return explained(crlFile, (bytes) => {
-    if (bytes[0] === derTags.sequence) return new Set(serialsOf(bytes));
-    const lists = pemBlocks(bytes).filter(({ label }) => label === "X509 CRL");
-    if (lists.length === 0) throw new Error("no certificate revocation list (CRL) found");
-    return new Set(lists.flatMap(({ der }) => serialsOf(der)));
-  });
+/** The content of one CRL. */
+export interface RevocationList {
+  /** The revoked serial numbers, normalized by `serialOf`. */
+  readonly serials: readonly string[];
+  /** Whether a CA of `etcdutl init` issued the list. Such a CA never withdraws a revocation. */
+  readonly isPermanent: boolean;
 }
 
-/** Normalizes a hexadecimal serial number: lower case, without leading zeros. */
-export function serialOf(hex: string): string {
-  return hex.toLowerCase().replace(/^0+(?=.)/, "");
+/** Matches the end of the encoded name of a CA that `etcdutl init` created, which is its common name. */
+const generatedCaName = /etcd (client|peer) CA \d+$/;
+
+/** Returns the lists in a file. Throws as `parseRevocationLists` does, with the file's name in the message. */
+export function readRevocationLists(crlFile: string): RevocationList[] {
+  return explained(crlFile, parseRevocationLists);
 }
 
-function serialsOf(list: Uint8Array): string[] {
-  const fields = derElements(derElements(derElements(list)[0]?.content)[0]?.content);
+/** Parses one CRL in DER, or one or more in PEM. Throws for any other content. */
+export function parseRevocationLists(bytes: Uint8Array): RevocationList[] {
+  if (bytes[0] === derTags.sequence) return [listOf(bytes)];
+
+  const lists = pemBlocks(bytes).filter(({ label }) => label === "X509 CRL");
+  if (lists.length === 0) throw new Error("no certificate revocation list (CRL) found");
+  return lists.map(({ der }) => listOf(der));
+}
+
+function listOf(der: Uint8Array): RevocationList {
+  const fields = derElements(derElements(derElements(der)[0]?.content)[0]?.content);
   const isTime = ({ tag }: DerElement) => tag === derTags.utcTime || tag === derTags.generalizedTime;
   const updates = fields.filter(isTime).length;
   if (updates === 0) throw new Error("no certificate revocation list (CRL) found");
 
+  const issuer = fields[fields.findIndex(isTime) - 1];
   const revoked = fields[fields.findIndex(isTime) + updates];
-  if (revoked?.tag !== derTags.sequence) return [];
+  return {
+    serials: revoked?.tag === derTags.sequence ? derElements(revoked.content).map(serialIn) : [],
+    isPermanent: generatedCaName.test(Buffer.from(issuer?.content ?? []).toString("latin1")),
+  };
+}
 
-  return derElements(revoked.content).map(({ content }) => {
-    const serial = derElements(content)[0];
-    if (serial?.tag !== derTags.integer) throw new Error("malformed revocation list");
-    return serialOf(Buffer.from(serial.content).toString("hex"));
-  });
+function serialIn(entry: DerElement): string {
+  const serial = derElements(entry.content)[0];
+  if (serial?.tag !== derTags.integer) throw new Error("malformed revocation list");
+  return serialOf(Buffer.from(serial.content).toString("hex"));
 }

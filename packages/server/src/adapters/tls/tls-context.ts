@@ -4,18 +4,20 @@
  */
 import type { X509Certificate } from "node:crypto";
 import { createSecureContext, type SecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
-import { type Verdict, verifyRemote } from "@etcd-ts/wire/node";
+import { maySign, type Verdict, verifyRemote } from "@etcd-ts/wire/node";
+import { RevokedSerials, serialOf } from "../../lib/revoked-serials.ts";
 import type { Clock } from "../../ports/index.ts";
-import { serialOf } from "./revocation-list.ts";
-import { type AllowedNames, bearsAllowedName, namesNoHost } from "./tls-identity.ts";
+import { type AllowedNames, bearsAllowedName, namesNoHost, urisIn } from "./tls-identity.ts";
 
 /** The complete state of a `TlsContext`, in a form that can be sent to another thread. */
 export interface TlsSnapshot extends AllowedNames {
   readonly options: SecureContextOptions;
   readonly requiresClientCertificate: boolean;
   readonly authorities: readonly X509Certificate[];
-  /** Serial numbers from the CRL. */
-  readonly revoked: ReadonlySet<string>;
+  /** The revocations in force, as `RevokedSerials.toList` returns them. */
+  readonly revoked: readonly string[];
+  /** Whether a SPIFFE ID logs in. */
+  readonly usesSpiffe?: boolean | undefined;
 }
 
 /** An OpenSSL context together with the rules for remote certificates. It is immutable, and is replaced when a TLS file changes. */
@@ -23,11 +25,13 @@ export class TlsContext {
   readonly snapshot: TlsSnapshot;
   readonly secureContext: SecureContext;
   readonly #clock: Clock;
+  readonly #revoked: RevokedSerials;
 
   /** Throws if OpenSSL refuses the key or a certificate. */
   constructor(snapshot: TlsSnapshot, clock: Clock) {
     this.snapshot = snapshot;
     this.#clock = clock;
+    this.#revoked = new RevokedSerials(snapshot.revoked);
     // A `Buffer` that was posted to another thread arrives as a plain `Uint8Array`, so convert it back.
     const ticketKeys = snapshot.options.ticketKeys && Buffer.from(snapshot.options.ticketKeys);
     this.secureContext = createSecureContext({ ...snapshot.options, ticketKeys });
@@ -49,23 +53,31 @@ export class TlsContext {
   }
 
   #judge(socket: TLSSocket, verdict: Verdict): string | undefined {
-    const { authorities, revoked, allowedUris = [] } = this.snapshot;
+    const { authorities, revoked, allowedUris = [], usesSpiffe = false } = this.snapshot;
     const trust = { authorities: () => authorities, wallMs: this.#clock.wallMs() };
     // A certificate that names no host cannot match the one that was dialed. Its URI, which is checked below, identifies it instead.
     const { error, purpose } = verdict;
     const isKnownByUri = allowedUris.length > 0 && namesNoHost(socket.getPeerCertificate());
     const wanted = isKnownByUri ? { error, purpose } : verdict;
 
-    const remote = verifyRemote(socket, { ...wanted, ...trust, needsChain: revoked.size > 0 });
+    const remote = verifyRemote(socket, { ...wanted, ...trust, needsChain: revoked.length > 0 });
     if (!("names" in remote)) return remote.message;
 
     if (!bearsAllowedName(remote.names, this.snapshot)) return "client certificate authentication failed";
 
+    // The X.509-SVID standard requires this check, because the SPIFFE ID of a CA names no workload.
+    const hasSpiffeId = (usesSpiffe || allowedUris.length > 0) && urisIn(remote.names).some(isSpiffeUri);
+    if (hasSpiffeId && maySign(remote.names)) return "tls: a certificate with a SPIFFE ID must not be a CA";
+
     // Issuers in the chain may be revoked too.
     for (const one of remote.chain) {
       const serial = serialOf(one.serialNumber);
-      if (revoked.has(serial)) return `transport: certificate serial ${serial} revoked`;
+      if (this.#revoked.covers(serial)) return `transport: certificate serial ${serial} revoked`;
     }
     return undefined;
   }
+}
+
+function isSpiffeUri(uri: string): boolean {
+  return /^spiffe:/i.test(uri);
 }

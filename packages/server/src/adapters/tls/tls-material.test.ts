@@ -294,3 +294,75 @@ test("startup fails if a member's client certificate has no key file or a key th
   await assert.rejects(open({ clientCertFile }), /must both be present or both absent/);
   await assert.rejects(open({ clientCertFile, clientKeyFile: save("other.key", server.key) }), /does not match/);
 });
+
+test("a revocation by a CA of etcdutl init outlasts an older list and a restart, and one by another CA does not", async () => {
+  for (const [name, isPermanent] of [
+    ["O=a, CN=etcd client CA 1", true],
+    ["CN=other", false],
+  ] as const) {
+    const ca = await Authority.create(name);
+    const bob = await ca.issue("CN=bob", { serial: "0c" });
+    const config = configOf({ crlFile: save("crl", await ca.revoke(["0c"])), fixturesDir: join(dir, name) }, ca.cert);
+    const first = await start(config);
+
+    save("crl", await ca.revoke([]));
+    first.material.reload();
+
+    for (const { port, material } of [first, await start(config)]) {
+      assert.equal(await said(port, bob), isPermanent ? "" : "hello");
+      assert.equal(material.inUse().missingFromCrl, Number(isPermanent));
+    }
+  }
+});
+
+test("a revocation that cannot be stored applies, and the failure is reported until it can", async () => {
+  const ca = await Authority.create("CN=etcd client CA 1");
+  const fixturesDir = save("obstacle", "");
+  const { port, material } = await start(
+    configOf({ crlFile: save("crl", await ca.revoke(["0c"])), fixturesDir }, ca.cert),
+  );
+
+  assert.equal(await said(port, await ca.issue("CN=bob", { serial: "0c" })), "");
+  assert.deepEqual(Object.keys(material.inUse().errors), ["memory"]);
+
+  rmSync(fixturesDir);
+  material.reload();
+  assert.deepEqual(material.inUse().errors, {});
+});
+
+test("inUse() reports the list that is in force, and why the file cannot replace it", async () => {
+  const { material } = await start(configOf({ crlFile: save("crl", await root.revoke(["0c"])) }, root.cert));
+
+  save("crl", "junk");
+  material.reload();
+  assert.deepEqual(material.inUse().revoked, ["c"]);
+  assert.match(material.inUse().errors.crl ?? "", /no certificate revocation list/);
+
+  save("crl", await root.revoke(["0d"]));
+  material.reload();
+  assert.deepEqual([material.inUse().revoked, material.inUse().errors], [["d"], {}]);
+});
+
+test("where SPIFFE IDs count, a certificate that has one must not be able to sign", async () => {
+  const id = "spiffe://example.org/web";
+  const { digitalSignature, keyCertSign, cRLSign } = x509.KeyUsageFlags;
+  const withId = (extension: x509.Extension) =>
+    root.issue("CN=web", {
+      extensions: [new x509.SubjectAlternativeNameExtension([{ type: "url", value: id }]), extension],
+    });
+  const clients = [
+    await withId(new x509.BasicConstraintsExtension(false)),
+    await withId(new x509.BasicConstraintsExtension(true)),
+    await withId(new x509.KeyUsagesExtension(digitalSignature | keyCertSign)),
+    await withId(new x509.KeyUsagesExtension(digitalSignature | cRLSign)),
+  ];
+
+  for (const [overrides, admitted] of [
+    [{ usesSpiffe: true }, [true, false, false, false]],
+    [{ allowedUris: [id] }, [true, false, false, false]],
+    [{}, [true, true, true, true]],
+  ] as const) {
+    const { port } = await start(configOf(overrides, root.cert));
+    assert.deepEqual(await Promise.all(clients.map(async (one) => (await said(port, one)) === "hello")), admitted);
+  }
+});

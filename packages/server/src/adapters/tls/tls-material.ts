@@ -5,10 +5,14 @@
 import { constants, randomBytes, type X509Certificate } from "node:crypto";
 import type { SecureContextOptions } from "node:tls";
 import { type KeyPair, readCertificates, readKeyPair, systemAuthoritiesFile, WatchedFiles } from "@etcd-ts/wire/node";
-import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
+import { RevokedSerials } from "../../lib/revoked-serials.ts";
+import type { Clock, Logger, PortTls, TlsConfig, TlsFileKind } from "../../ports/index.ts";
+import { absolutePath } from "../absolute-path.ts";
 import { checkClientVerification } from "./client-verification.ts";
+import { bundleExpiryMs, chainExpiryMs, describeCertificate } from "./describe-certificates.ts";
 import { RejectionLog } from "./rejection-log.ts";
-import { readRevokedSerials } from "./revocation-list.ts";
+import { type RevocationList, readRevocationLists } from "./revocation-list.ts";
+import { RevocationMemory } from "./revocation-memory.ts";
 import { isRunningOut, selfSignedCertificate } from "./self-signed-cert.ts";
 import { TlsContext } from "./tls-context.ts";
 
@@ -47,8 +51,17 @@ export class TlsMaterial {
   readonly #own: WatchedFiles<KeyPair>;
   /** The trusted CAs. If undefined, Node's built-in list is used. */
   readonly #authorities: WatchedFiles<readonly X509Certificate[]> | undefined;
-  readonly #revoked: WatchedFiles<ReadonlySet<string>>;
+  readonly #lists: WatchedFiles<readonly RevocationList[]>;
+  readonly #memory: RevocationMemory;
+  /** Why each kind of file failed in the last reload. */
+  readonly #errors: Partial<Record<TlsFileKind, string>> = {};
+  /** The kinds of file whose content has been read, but is not in use yet. */
+  readonly #pending = new Set<TlsFileKind>();
   #context: TlsContext;
+  /** The certificate chain that `#context` presents. */
+  #chain: readonly X509Certificate[];
+  /** The part of `inUse` that changes only with the context. It is computed on demand. */
+  #facts: Omit<PortTls, "errors"> | undefined;
   #checkedMs: number;
   #isRenewing = false;
   /** Expiry date of the last certificate that was logged as expired. */
@@ -68,9 +81,10 @@ export class TlsMaterial {
       this.#authorities = new WatchedFiles(filesOf(trusted), () =>
         trusted === "" ? [] : readCertificates(trusted, { isLenient }),
       );
-    this.#revoked = new WatchedFiles(filesOf(crlFile), () =>
-      crlFile === "" ? new Set() : readRevokedSerials(crlFile),
-    );
+    this.#lists = new WatchedFiles(filesOf(crlFile), () => (crlFile === "" ? [] : readRevocationLists(crlFile)));
+    this.#memory = new RevocationMemory(config.fixturesDir);
+    this.#remember();
+    this.#chain = this.#own.value.chain;
     this.#context = this.#createContext(this.#contextOptions());
     this.#checkedMs = clock.nowMs();
     this.#logExpiry();
@@ -87,6 +101,44 @@ export class TlsMaterial {
     return this.#own.value;
   }
 
+  /** Whether the certificate is self-signed and renewed automatically. */
+  get isSelfRenewing(): boolean {
+    return this.#options.renew !== undefined;
+  }
+
+  /** Whether remote certificates are verified against a configured CA file. */
+  get hasCaFile(): boolean {
+    return this.#options.config.trustedCaFile !== "";
+  }
+
+  /** Returns when the certificate and its trusted CA expire, in Unix milliseconds, after a `refresh`. */
+  expiries(): { readonly certificateMs: number; readonly caMs: number } {
+    const cas = this.current().snapshot.authorities;
+    return { certificateMs: chainExpiryMs(this.#chain), caMs: this.hasCaFile ? bundleExpiryMs(cas, this.#chain) : 0 };
+  }
+
+  /** Returns what new connections use, after a `refresh`. */
+  inUse(): PortTls {
+    this.refresh();
+    this.#facts ??= this.#describe();
+    return { ...this.#facts, errors: { ...this.#errors } };
+  }
+
+  #describe(): Omit<PortTls, "errors"> {
+    const { allowedHostnames, allowedCommonNames, allowedUris = [], crlFile } = this.#options.config;
+    const { authorities, revoked } = this.#context.snapshot;
+    const listed = new RevokedSerials(this.#lists.value.flatMap(({ serials }) => serials));
+
+    return {
+      certificate: describeCertificate(this.#chain[0]!),
+      cas: this.hasCaFile ? authorities.map(describeCertificate) : [],
+      hasAllowlist: [...allowedHostnames, ...allowedCommonNames, ...allowedUris].length > 0,
+      crlFile: absolutePath(crlFile),
+      revoked,
+      missingFromCrl: revoked.filter((serial) => !listed.covers(serial)).length,
+    };
+  }
+
   /** Returns the context for a new incoming or outgoing connection, after a `refresh`. */
   current(): TlsContext {
     this.refresh();
@@ -100,7 +152,7 @@ export class TlsMaterial {
     if (nowMs - this.#checkedMs < checkEveryMs) return false;
     this.#checkedMs = nowMs;
     if (isRunningOut(this.#own.value.chain[0]!, clock)) void this.#renew();
-    const isReloaded = this.#reload();
+    const isReloaded = this.reload();
     this.#logExpiry();
     return isReloaded;
   }
@@ -114,22 +166,58 @@ export class TlsMaterial {
     log.warn("the certificate has expired", { "cert-file": config.certFile, "not-after": validTo });
   }
 
-  #reload(): boolean {
+  /** Reloads changed files now, and returns true if the context was replaced. */
+  reload(): boolean {
     const { config, log } = this.#options;
-    let isReloaded = false;
-    for (const files of [this.#own, this.#authorities, this.#revoked]) {
-      try {
-        if (!files?.refresh()) continue;
-        // A new CRL must apply even if OpenSSL refuses the current key or certificate.
-        const options = files === this.#revoked ? this.#context.snapshot.options : this.#contextOptions();
-        this.#context = this.#createContext(options);
-        isReloaded = true;
-      } catch (error) {
-        this.#warn("failed to reload certificates; keeping the previous ones", error as Error);
-      }
+    if (this.#errors.memory !== undefined) this.#retryMemory();
+
+    const reloaded = [
+      this.#reloadFiles("certificate", this.#own),
+      this.#reloadFiles("ca", this.#authorities),
+      this.#reloadFiles("crl", this.#lists),
+    ];
+    if (!reloaded.includes(true)) return false;
+
+    this.#facts = undefined;
+    log.info("reloaded certificates", { "cert-file": config.certFile });
+    return true;
+  }
+
+  #reloadFiles(kind: TlsFileKind, files: WatchedFiles<unknown> | undefined): boolean {
+    try {
+      delete this.#errors[kind];
+      if (files?.refresh()) this.#pending.add(kind);
+      if (!this.#pending.has(kind)) return false;
+
+      // A new CRL must apply even if OpenSSL refuses the current key or certificate.
+      if (kind === "crl") this.#remember();
+      this.#context = this.#createContext(kind === "crl" ? this.#context.snapshot.options : this.#contextOptions());
+      if (kind !== "crl") this.#chain = this.#own.value.chain;
+
+      this.#pending.delete(kind);
+      return true;
+    } catch (error) {
+      this.#errors[kind] = (error as Error).message;
+      this.#warn("failed to reload certificates; keeping the previous ones", error as Error);
+      return false;
     }
-    if (isReloaded) log.info("reloaded certificates", { "cert-file": config.certFile });
-    return isReloaded;
+  }
+
+  /** Tries again to store the revocations. Once that works, the context also gets those that the file already had. */
+  #retryMemory(): void {
+    this.#remember();
+    if (this.#errors.memory === undefined) this.#pending.add("crl");
+  }
+
+  /** Remembers the permanent revocations of the current lists. If they cannot be stored, they still apply. */
+  #remember(): void {
+    try {
+      delete this.#errors.memory;
+      this.#memory.remember(this.#lists.value);
+    } catch (error) {
+      this.#errors.memory = (error as Error).message;
+      this.#warn("failed to store the revocations", error as Error);
+    }
   }
 
   async #renew(): Promise<void> {
@@ -138,7 +226,7 @@ export class TlsMaterial {
     this.#isRenewing = true;
     try {
       await renew();
-      this.#reload();
+      this.reload();
     } catch (error) {
       this.#warn("failed to renew the self-signed certificate", error as Error);
     }
@@ -153,12 +241,14 @@ export class TlsMaterial {
 
   #createContext(options: SecureContextOptions): TlsContext {
     const { config, clock } = this.#options;
+    const listed = this.#lists.value.flatMap(({ serials }) => serials);
     const snapshot = {
       // All threads share a context's ticket keys. Each new context gets new keys, so that no session outlives a change of the CRL.
       options: { ...options, ticketKeys: randomBytes(48) },
       requiresClientCertificate: this.requiresClientCertificate,
       authorities: this.#authorities?.value ?? [],
-      revoked: this.#revoked.value,
+      revoked: new RevokedSerials([...listed, ...this.#memory.serials]).toList(),
+      usesSpiffe: config.usesSpiffe,
       allowedHostnames: config.allowedHostnames,
       allowedCommonNames: config.allowedCommonNames,
       allowedUris: config.allowedUris,

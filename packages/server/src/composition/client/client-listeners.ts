@@ -6,6 +6,7 @@ import {
   descriptorLimit,
   type IoThreads,
   openTlsMaterial,
+  type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import type { Clock, Logger } from "../../ports/index.ts";
@@ -26,6 +27,8 @@ export interface ClientListenersParts {
   readonly config: Pick<ServerConfig, "clientTls" | "listenMetricsUrls">;
   /** Connection limit for all listeners except those for metrics. If omitted, a new one is created. */
   readonly limit?: ConnectionLimit;
+  /** Receives the TLS material, if an address uses TLS. */
+  readonly tlsStatus?: TlsStatus | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -35,12 +38,15 @@ export interface ClientListenersParts {
  * rejects. An address that is configured both with and without TLS gets one listener for both.
  */
 export async function openClientListeners(
-  { config, clock, log, limit = new ConnectionLimit({ descriptors: descriptorLimit() }) }: ClientListenersParts,
+  parts: ClientListenersParts,
   addresses: readonly ClientAddress[],
 ): Promise<ClientListener[]> {
+  const { config, clock, log, limit = new ConnectionLimit({ descriptors: descriptorLimit() }) } = parts;
   const hosts = addresses.flatMap(({ url }) => (isSecure(url) ? [url.host] : []));
   const material =
     hosts.length === 0 ? undefined : await openTlsMaterial({ config: config.clientTls, hosts, clock, log });
+  if (material !== undefined) parts.tlsStatus?.add("client", material);
+
   // Metrics listeners have their own connection limit, so that liveness probes succeed even while clients have exhausted theirs.
   const metricsLimit = ClientListener.createMetricsLimit({ clock, log });
   const listeners: ClientListener[] = [];

@@ -6,7 +6,14 @@
 import type { HandledCall } from "@etcd-ts/wire";
 import { type ByteStream, GrpcServer } from "@etcd-ts/wire";
 import { gzipCodec } from "@etcd-ts/wire/node";
-import { type ClientListener, ConnectionLimit, descriptorLimit, openSha256, PageServer } from "../../adapters/index.ts";
+import {
+  type ClientListener,
+  ConnectionLimit,
+  descriptorLimit,
+  openSha256,
+  PageServer,
+  type TlsStatus,
+} from "../../adapters/index.ts";
 import {
   createGateway,
   type GatewayDialect,
@@ -56,6 +63,7 @@ export interface ClientServerParts {
   readonly peers: PeerClient;
   readonly member: FullMember;
   readonly login: LoginParts;
+  readonly tlsStatus?: TlsStatus;
   readonly searchAudit?: AuditSearch | undefined;
   readonly auditFailure?: OpsOptions["member"]["auditFailure"];
   readonly v2: { readonly member: V2Member; readonly auth: V2Auth };
@@ -180,14 +188,14 @@ export class ClientServer {
 
   /** Opens all client listeners. If one cannot be bound, closes the others and rejects. */
   async open(): Promise<void> {
-    const { config, ports } = this.#parts;
+    const { config, ports, tlsStatus } = this.#parts;
     const callsOnly: ClientTargets = {
       onHttp1: (socket) => void socket.destroy(),
       onHttp2: (stream) => this.#grpc.accept(stream),
     };
     const pagesOf = (dialect: Dialect) => this.#pages.get(dialect)!;
     const ioThreads = await this.#threads.started();
-    this.#listeners = await openClientListeners({ config, limit: this.#limit, ...ports }, [
+    this.#listeners = await openClientListeners({ config, tlsStatus, limit: this.#limit, ...ports }, [
       ...config.listenClientUrls.map((url) => ({
         url,
         targets: this.#isSplit ? callsOnly : pagesOf(url.dialect),

@@ -2,7 +2,13 @@
  * The client listener of a proxy. It has the same TLS behavior as a member's: certificate reloading, client certificate
  * checks, and logging of rejected connections.
  */
-import { ClientListener, ConnectionLimit, descriptorLimit, openTlsMaterial } from "../../adapters/index.ts";
+import {
+  ClientListener,
+  ConnectionLimit,
+  descriptorLimit,
+  openTlsMaterial,
+  type TlsStatus,
+} from "../../adapters/index.ts";
 import { openSslCipherName } from "../../config/index.ts";
 import type { Clock, Logger, TlsConfig } from "../../ports/index.ts";
 import type { ClientTargets } from "./client-listeners.ts";
@@ -26,6 +32,8 @@ export interface ProxyListenerOptions {
   /** The path of a Unix socket to listen on instead of `host` and `port`. */
   readonly path?: string;
   readonly tls: ProxyTls;
+  /** Receives the TLS material, if the listener uses TLS. */
+  readonly tlsStatus?: TlsStatus;
   readonly targets: ClientTargets;
   readonly clock: Clock;
   readonly log: Logger;
@@ -51,6 +59,8 @@ export async function openProxyListener(options: ProxyListenerOptions): Promise<
     maxVersion: versions[flags.maxVersion],
   };
   const tls = await openTlsMaterial({ config, hosts: [host], clock, log });
+  if (tls !== undefined) options.tlsStatus?.add("client", tls);
+
   const limit = new ConnectionLimit({ descriptors: descriptorLimit() });
   return ClientListener.open({
     where: path === undefined ? { host, port } : { path },

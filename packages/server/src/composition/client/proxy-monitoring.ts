@@ -1,6 +1,6 @@
 /** The metrics and profiles of a proxy process, served by the same code as a member's. */
 import type { WireObserver } from "@etcd-ts/wire";
-import { gzipText, PromMetrics, V8Profiler } from "../../adapters/index.ts";
+import { gzipText, PromMetrics, TlsStatus, V8Profiler } from "../../adapters/index.ts";
 import { createMetricsPage, createProfiles } from "../../api/ops/index.ts";
 import type { Clock, HttpRoute, Metrics } from "../../ports/index.ts";
 import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
@@ -9,6 +9,8 @@ import { GrpcServerMetrics } from "./grpc-server-metrics.ts";
 export interface ProxyMonitoring {
   /** The process and gRPC metrics, to which the proxy adds its own. */
   readonly metrics: Metrics;
+  /** Exports the expiry of the proxy's certificates among `metrics`. */
+  readonly tlsStatus: TlsStatus;
   /** Counts the calls of the proxy's gRPC server. */
   readonly observer: WireObserver;
   /** The route that serves `metrics` at `/proxy/metrics`. */
@@ -25,6 +27,7 @@ export function createProxyMonitoring(clock: Clock): ProxyMonitoring {
 
   return {
     metrics,
+    tlsStatus: new TlsStatus(metrics),
     observer: new GrpcServerMetrics(metrics, options),
     metricsPage: createMetricsPage({ metrics, text, path: "/proxy/metrics" }),
     profiles: createProfiles(new V8Profiler()),

@@ -9,6 +9,7 @@ import {
   PeerListener,
   type PeerListenerOptions,
   type PeerTlsMaterial,
+  type TlsStatus,
 } from "../../adapters/index.ts";
 import type { ServerConfig } from "../../config/index.ts";
 import { addressMismatch, type PeerStats, PeerTransport } from "../../peer/index.ts";
@@ -27,6 +28,7 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "../../ports/index.ts";
+import { tlsReportPath } from "../../ports/index.ts";
 import { isSecure, isUnix } from "../../state/membership/index.ts";
 
 /** Configuration and dependencies of a `PeerServer`. */
@@ -35,6 +37,8 @@ export interface PeerServerParts {
   readonly clock: Clock;
   readonly log: Logger;
   readonly metrics: Metrics;
+  /** Receives the peer TLS material, and is served at `tlsReportPath`. */
+  readonly tlsStatus?: TlsStatus;
 }
 
 const peerRequestTimeoutMs = 5_000;
@@ -79,6 +83,7 @@ export class PeerServer {
     const { config, clock, log } = parts;
     const hosts = config.listenPeerUrls.filter(isSecure).map(({ host }) => host);
     const tls = await openPeerTls({ config: config.peerTls, hosts, clock, log });
+    if (tls !== undefined) parts.tlsStatus?.add("peer", tls.server, tls.client);
     const server = new PeerServer(parts, tls);
     const limit = PeerListener.createLimit(parts);
     try {
@@ -155,6 +160,9 @@ export class PeerServer {
         const { method, path, headers } = request;
         if (headers["origin"] !== undefined && membershipPaths.test(path))
           return textResponse(403, "requests from browsers are not accepted");
+        const { tlsStatus } = this.#parts;
+        if (method === "GET" && path === tlsReportPath && tlsStatus !== undefined)
+          return textResponse(200, JSON.stringify(tlsStatus.report()));
         const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
         // The signal is never aborted: these routes never block for long, so they need not learn that the client has disconnected.

@@ -13,6 +13,7 @@ import {
   LmdbBackend,
   openWitnessStore,
   PasswordChecks,
+  TlsStatus,
 } from "../../adapters/index.ts";
 import { MachineMonitor } from "../../api/legacy/index.ts";
 import { declareVersionMetrics } from "../../api/ops/index.ts";
@@ -111,8 +112,10 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   const { config, ports, log, metrics } = parts;
   const audit = openAudit(config, ports);
   const signer = await openTokenSigner(config, ports);
+  const tlsStatus = new TlsStatus(metrics);
   const peers =
-    parts.place?.peers ?? (config.journal === undefined ? await PeerServer.open({ config, ...ports }) : noPeers);
+    parts.place?.peers ??
+    (config.journal === undefined ? await PeerServer.open({ config, tlsStatus, ...ports }) : noPeers);
   const passwords = new PasswordChecks(new BcryptPasswords({ cost: config.bcryptCost }));
   const options = { ...memberOptions(config), ownVersion: parts.ownVersion, walTuning: parts.place?.walTuning ?? {} };
   const removal: Removal = new Removal(() =>
@@ -133,10 +136,11 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   );
   const login = { ...ports, passwords, signer, ...certificates };
   const clientPorts = { ...ports, metrics, clock: parts.place?.connectionClock ?? ports.clock };
-  const apis = { login, v2, opsFor, searchAudit: audit?.search, auditFailure: audit?.failure };
+  const apis = { login, v2, opsFor, tlsStatus, searchAudit: audit?.search, auditFailure: audit?.failure };
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
   const accessWarnings = () => clients.access.warnings();
   member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
+  member.doctor.addFacts(() => ({ trust: tlsStatus.trust() }));
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {
@@ -152,9 +156,7 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   };
   const listeners = new ListenerOpening(member, clients, { becomesStandby: isLegacy(config.compat) });
   try {
-    const { reportedVersion: serverVersion, features } = config;
-    const versions = { serverVersion, runtimeVersion: parts.runtime, features };
-    declareVersionMetrics(metrics, { ...versions, memberId: member.memberId });
+    declareVersions(member, parts);
     await Promise.race([publish(member, parts), removal.asError(member), listeners.openWhenIsolated()]);
 
     // An operator may need the client port to end a pause of writes.
@@ -175,6 +177,11 @@ export async function startServer(parts: ServerParts): Promise<RunningServer> {
   for (const [i, address] of clients.addresses.entries()) logServing(log, config.listenClientUrls[i]!, address);
   log.info("ready to serve client requests", { "client-urls": clients.addresses });
   return { member, clientAddresses: clients.addresses, accept: (stream) => clients.accept(stream), stop };
+}
+
+function declareVersions({ memberId }: FullMember, { config, metrics, runtime }: ServerParts): void {
+  const { reportedVersion: serverVersion, features } = config;
+  declareVersionMetrics(metrics, { serverVersion, runtimeVersion: runtime, features, memberId });
 }
 
 /** Publishes the member's attributes, which needs a quorum. Rejects if an embedded member's start is cancelled first. */

@@ -32,6 +32,7 @@ import {
 import { checkQuorum, checkWitness } from "./quorum-checks.ts";
 import { checkSecurity } from "./security-check.ts";
 import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
+import { checkTrust, hidesRevocations } from "./trust-checks.ts";
 
 /** The operator's options for a diagnosis. */
 export interface DiagnosisOptions {
@@ -176,6 +177,7 @@ function faultsOf(view: ClusterView, options: DiagnosisOptions): Fault[] {
     ...checkSpace(view),
     ...checkBackup(view),
     ...checkCertificates(view, certificateWarningMs),
+    ...checkTrust(view),
     ...checkSecurity(view),
     ...checkSettings(view),
     ...checkClocks(view),
@@ -208,6 +210,7 @@ function uncheckedOf({ members }: ClusterView): Unchecked[] {
     const lacking = members.filter(({ error, report, clock }) => {
       if (error !== "") return false;
       if (check === "clock") return clock === undefined;
+      if (check === "certificates" && report !== undefined && hidesRevocations(report, members)) return true;
       if (check === "security") return report?.security === undefined;
       return report === undefined ? !coveredByPeers.includes(check) : report.unchecked.includes(check);
     });

@@ -47,7 +47,7 @@ const rsaBitsMin = 1024;
 /** Maximum number of intermediate certificates considered, which bounds the work that a remote peer can cause. */
 const intermediatesMax = 5;
 
-/** A certificate in DER. */
+/** Any form of a certificate that has its DER encoding. */
 interface Encoded {
   readonly raw: Uint8Array;
 }
