@@ -49,10 +49,18 @@ export class GeneratedCluster {
   }
 
   /** Runs `etcdctl` in a shell that has sourced the `env` file from the host's copy of a user's folder. Rejects if the command fails. */
-  async etcdctl(line: string, { as = "admin", program = this.#program("etcdctl") } = {}): Promise<string> {
+  async etcdctl(line: string, options: { as?: string; program?: string } = {}): Promise<string> {
+    return outputOf(await this.tryEtcdctl(line, options));
+  }
+
+  /** Like `etcdctl`, but resolves also if the command fails. */
+  tryEtcdctl(
+    line: string,
+    { as = "admin", program = this.#program("etcdctl"), timeout = "30s" } = {},
+  ): Promise<Finished> {
     const script = '. "$1" && shift && exec "$@"';
     const command = ["sh", "-c", script, "sh", join(this.copyOf(as), "env"), program, ...line.split(" ")];
-    return outputOf(await this.#run(command, { ETCDCTL_COMMAND_TIMEOUT: "30s", ETCDCTL_DIAL_TIMEOUT: "30s" }));
+    return this.#run(command, { ETCDCTL_COMMAND_TIMEOUT: timeout, ETCDCTL_DIAL_TIMEOUT: timeout });
   }
 
   /** Returns the path of the host's copy of a member's or user's folder. */

@@ -1,4 +1,5 @@
 /** The platform interfaces of `etcdutl init` and `etcdutl cert`: X.509, the cluster's folder, and TLS probes. All keys and certificates are PEM. */
+import type { CertificateFacts } from "@etcd-ts/server";
 
 /** The validity period of a certificate, in Unix milliseconds. */
 export interface Period {
@@ -44,6 +45,8 @@ export interface Pki {
   createKey(): string;
   /** Returns cryptographically random bytes in hexadecimal. */
   randomHex(byteCount: number): string;
+  /** Returns 12 hexadecimal digits of the SHA-256 of a member's or user's folder name. Serial numbers contain them. */
+  holderIdOf(folder: string): string;
   createCa(request: CaRequest): Promise<string>;
   issue(request: CertificateRequest, ca: Credentials): Promise<string>;
   createCrl(
@@ -52,6 +55,10 @@ export interface Pki {
   ): Promise<string>;
   /** Returns when a certificate expires, in Unix milliseconds. */
   expiryOf(cert: string): number;
+  /** Returns the facts about the certificates in a file's content; none if it is damaged. */
+  describe(certs: string): CertificateFacts[];
+  /** Returns the serial numbers in the revocation lists of a file's content; none if it is damaged. */
+  revokedIn(lists: string): string[];
   /** Returns whether the certificate and the private key can be parsed, and match each other. */
   isPair(credentials: Credentials): boolean;
 }
@@ -76,16 +83,24 @@ export interface Probe extends Credentials {
   readonly ca: string;
 }
 
-/** The response to a probe, or why there was none. `isClosed` means that the server accepted the TCP connection and then ended it. */
+/**
+ * The response to a probe, or why there was none. `isClosed` means that the server accepted the TCP connection and then
+ * ended it. `rejection` is set if the probe rejected the server's certificate.
+ */
 export type ProbeResult =
-  | { readonly ok: true; readonly text: string }
-  | { readonly ok: false; readonly error: string; readonly isClosed: boolean };
+  | { readonly ok: true; readonly status: number; readonly text: string }
+  | {
+      readonly ok: false;
+      readonly error: string;
+      readonly isClosed: boolean;
+      readonly rejection?: "unknown CA" | "invalid" | undefined;
+    };
 
 /** The cryptography, file and network access that `etcdutl init` and `etcdutl cert` need. */
 export interface Provisioning {
   readonly pki: Pki;
-  /** Opens a cluster's folder. If it does not exist, the first `commit` creates it. */
-  openFolder(dir: string): Promise<ClusterFolder>;
+  /** Opens a cluster's folder. If it does not exist, the first `commit` creates it. With `isReadOnly`, it need not be writable. */
+  openFolder(dir: string, options?: { readonly isReadOnly?: boolean | undefined }): Promise<ClusterFolder>;
   probe(probe: Probe): Promise<ProbeResult>;
   /** Throws unless the URL can name a backup archive or a witness. */
   checkStoreUrl(url: string): void;

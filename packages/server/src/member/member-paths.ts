@@ -16,6 +16,8 @@ export function memberPaths({ dataDir, walDir }: Pick<MemberOptions, "dataDir"> 
     recoveryTrigger: `${dataDir}/recover-quorum`,
     /** The used `--once` tokens. They are outside `member`, so that they also cover a later member on the volume. */
     recoveryTokens: `${dataDir}/recovery-tokens`,
+    /** The certificates of `--auto-tls`, and the remembered revocations. They outlast `member`, and a restore. */
+    fixtures: `${dataDir}/fixtures`,
     /** Marks a standby machine of etcd 0.4. */
     standbyInfo: `${dataDir}/standby_info`,
 

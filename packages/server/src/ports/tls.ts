@@ -62,6 +62,8 @@ export type TlsFileKind = "certificate" | "ca" | "crl" | "memory";
 
 /** The JSON body at `tlsReportPath`. A port is absent if it has no TLS or is not open yet. */
 export interface TlsReport {
+  /** The name of the cluster, from `--initial-cluster-token`. */
+  readonly clusterName?: string | undefined;
   readonly client?: PortTls | undefined;
   readonly peer?: PortTls | undefined;
 }

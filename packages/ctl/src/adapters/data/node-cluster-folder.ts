@@ -25,17 +25,24 @@ import { type ClusterFolder, ExitError, exitCodes } from "../../ports/index.ts";
 
 const privateFile = 0o600;
 const privateFolder = 0o700;
+const notWritable = ["EROFS", "EACCES", "EPERM"];
 const lockPollMs = 50;
 const lockWaitMsMax = 60_000;
 
-/** Opens the folder, waits for other commands that use it, and completes an interrupted commit. */
-export async function openClusterFolder(dir: string): Promise<ClusterFolder> {
+/**
+ * Opens the folder, waits for other commands that use it, and completes an interrupted commit. With `isReadOnly`, a folder
+ * that cannot be written is read without a lock.
+ */
+export async function openClusterFolder(
+  dir: string,
+  { isReadOnly = false }: { readonly isReadOnly?: boolean | undefined } = {},
+): Promise<ClusterFolder> {
   const folder = new NodeClusterFolder(dir);
   try {
     if (folder.exists("ca/lock") || folder.exists("ca/cluster.json")) await folder.lockAndRecover();
   } catch (error) {
     folder.close();
-    throw error;
+    if (!isReadOnly || !notWritable.includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
   }
   return folder;
 }
@@ -65,7 +72,9 @@ class NodeClusterFolder implements ClusterFolder {
   }
 
   read(path: string): string | undefined {
-    return this.exists(path) ? readFileSync(join(this.#dir, path), "utf8") : undefined;
+    // A read-only folder may have an interrupted commit that cannot be completed.
+    const newest = [join("ca/pending", path), path].find((one) => this.exists(one));
+    return newest === undefined ? undefined : readFileSync(join(this.#dir, newest), "utf8");
   }
 
   exists(path: string): boolean {

@@ -3,6 +3,7 @@
  * is loaded on first use.
  */
 import {
+  createHash,
   createPrivateKey,
   createPublicKey,
   generateKeyPairSync,
@@ -11,6 +12,8 @@ import {
   X509Certificate,
 } from "node:crypto";
 import { isIP } from "node:net";
+import { describeCertificate, parseRevocationLists } from "@etcd-ts/server/node";
+import { pemBlocks } from "@etcd-ts/wire/node";
 import type { Period, Pki } from "../../ports/index.ts";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
@@ -23,6 +26,8 @@ export const nodePki: Pki = {
   },
 
   randomHex: (byteCount) => randomBytes(byteCount).toString("hex"),
+
+  holderIdOf: (folder) => createHash("sha256").update(folder).digest("hex").slice(0, 12),
 
   async createCa(request) {
     const x509 = await loadLibrary();
@@ -89,6 +94,22 @@ export const nodePki: Pki = {
   },
 
   expiryOf: (cert) => Date.parse(new X509Certificate(cert).validTo),
+
+  describe(certs) {
+    try {
+      return pemBlocks(Buffer.from(certs)).map(({ der }) => describeCertificate(new X509Certificate(der)));
+    } catch {
+      return [];
+    }
+  },
+
+  revokedIn(lists) {
+    try {
+      return parseRevocationLists(Buffer.from(lists)).flatMap(({ serials }) => serials);
+    } catch {
+      return [];
+    }
+  },
 
   isPair({ cert, key }) {
     try {

@@ -7,7 +7,7 @@ import { openClusterFolder } from "./node-cluster-folder.ts";
 import { nodePki } from "./node-pki.ts";
 
 const probeTimeoutMs = 10_000;
-const responseLengthMax = 1 << 20;
+const responseLengthMax = 16 << 20;
 /** Matches the error codes of a connection that the server has closed, with or without a TLS alert. */
 const closedByServer = /^(ECONNRESET|EPIPE|ERR_SSL_.*ALERT.*)$/;
 
@@ -35,9 +35,16 @@ async function probe({ url, ca, cert, key }: Probe): Promise<ProbeResult> {
       if (text.length > responseLengthMax) break;
     }
 
-    return { ok: true, text };
+    return { ok: true, status: response.statusCode ?? 0, text };
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
-    return { ok: false, error: signal.aborted ? "timed out" : message || code, isClosed: closedByServer.test(code) };
+    const reason = signal.aborted ? "timed out" : message || code;
+    return { ok: false, error: reason, isClosed: closedByServer.test(code), rejection: rejectionOf(code) };
   }
+}
+
+/** Returns why a server's certificate was rejected, if Node's error code says that it was. */
+function rejectionOf(code: string): "unknown CA" | "invalid" | undefined {
+  if (/^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED|^CERT_SIGNATURE_FAILURE$/.test(code)) return "unknown CA";
+  return /^(CERT_|ERR_TLS_CERT_|INVALID_PURPOSE)/.test(code) ? "invalid" : undefined;
 }

@@ -1,6 +1,7 @@
 /** `etcdutl cert`: manages the certificates in a folder that `etcdutl init` wrote. */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
+import { checkCommand } from "./check-command.ts";
 import { issueCommand } from "./issue-command.ts";
 import { listCommand } from "./list-command.ts";
 import { renewCommand } from "./renew-command.ts";
@@ -11,5 +12,5 @@ import { rotateCommand } from "./rotate-command.ts";
 export const certCommand: Command<UtlSession> = {
   use: "cert <subcommand>",
   short: "Manages the certificates of a cluster that init created",
-  commands: [issueCommand, listCommand, renewCommand, revokeCommand, rotateCommand],
+  commands: [checkCommand, issueCommand, listCommand, renewCommand, revokeCommand, rotateCommand],
 };

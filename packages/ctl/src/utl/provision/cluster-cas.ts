@@ -1,7 +1,7 @@
 /** The certificate authorities (CAs) in `DIR/ca`, and the files through which members and users trust them. */
 import type { Credentials, Period } from "../../ports/index.ts";
 import type { ClusterDraft } from "./cluster-draft.ts";
-import { type CaKind, caKindOf, caKinds, type Holder, trustedGenerations } from "./cluster-record.ts";
+import { type CaKind, caKindOf, caKinds, type Holder, knownGenerations, trustedGenerations } from "./cluster-record.ts";
 import { refusal } from "./refusal.ts";
 
 /** Identifies one CA of a cluster. */
@@ -83,7 +83,7 @@ export function caBundle(draft: ClusterDraft, kind: CaKind): string {
     .join("");
 }
 
-/** Writes the trusted CA certificates into the folder of each given member or user. Members also get the revocation lists. */
+/** Writes the trusted CA certificates into the folder of each given member or user. Servers also get the revocation lists. */
 export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
   for (const kind of caKinds) {
     const bundle = caBundle(draft, kind);
@@ -95,6 +95,7 @@ export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]
         draft.write(`${holder.folder}/tls/${kind}.crl`, lists);
       } else if (kind === "client") {
         draft.write(`${holder.folder}/tls/ca.crt`, bundle);
+        if (holder.proxyHosts !== undefined) draft.write(`${holder.folder}/tls/client.crl`, lists);
       }
     }
   }
@@ -103,13 +104,13 @@ export async function writeTrust(draft: ClusterDraft, holders: readonly Holder[]
 /** Returns one CRL for each CA of a kind, as one PEM file. */
 async function revocationLists(draft: ClusterDraft, kind: CaKind): Promise<string> {
   // The old CA's list stays until the rotation ends, because a member may get this file before it stops trusting that CA.
-  const generations = new Set([draft.record.generation, ...trustedGenerations(draft.record)]);
-
   let lists = "";
-  for (const generation of generations) {
-    const revoked = draft.record.issued
+  for (const generation of knownGenerations(draft.record)) {
+    // Also list each revoked certificate by itself, for programs that compare whole serial numbers.
+    const issued = draft.record.issued
       .filter((issued) => issued.generation === generation && caKindOf(issued.name) === kind)
       .flatMap(({ serial, revokedMs }) => (revokedMs === undefined ? [] : [{ serial, revokedMs }]));
+    const revoked = [...new Map([...draft.record.revoked[kind], ...issued].map((one) => [one.serial, one])).values()];
     lists += await draft.pki.createCrl({ revoked, nowMs: draft.nowMs }, readCa(draft, { kind, generation }));
   }
   return lists;

@@ -73,19 +73,21 @@ export class ClusterDraft {
 export interface DraftUse {
   /** Returns the record of a new cluster. If `create` is omitted, a folder that `init` has not written is an error. */
   readonly create?: () => ClusterRecord;
+  /** Whether the command changes nothing, and so also works on a folder that it cannot write to. */
+  readonly isReadOnly?: boolean;
   readonly use: (draft: ClusterDraft) => Promise<void> | void;
 }
 
 /** Locks the folder that the command's first argument names, and calls `use` with a ClusterDraft of that folder. */
-export async function withDraft(session: UtlSession, { create, use }: DraftUse): Promise<void> {
+export async function withDraft(session: UtlSession, { create, isReadOnly, use }: DraftUse): Promise<void> {
   const dir = dirOf(session);
   let folder: ClusterFolder | undefined;
   try {
-    folder = await session.provisioning.openFolder(dir);
+    folder = await session.provisioning.openFolder(dir, { isReadOnly });
     const record = readRecord(folder, dir) ?? create?.();
     if (record === undefined)
       throw refusal(
-        `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/`,
+        `${dir}/${recordPath} does not exist: give the folder that "etcdutl init" wrote, which contains ca/. If that is lost, see "Replace a lost CA folder" in docs/init.md`,
       );
 
     await use(new ClusterDraft(session, { folder, record }));

@@ -12,6 +12,7 @@ import {
 } from "./cluster-record.ts";
 import { memberConfig } from "./member-config.ts";
 import { refusal } from "./refusal.ts";
+import { firstValidEnrollmentMs, newSerial } from "./revocations.ts";
 import { userEnvironment } from "./user-environment.ts";
 
 /** The path of the backup's encryption key, of which each member gets a copy. */
@@ -24,6 +25,7 @@ const loopbackAddresses = ["127.0.0.1", "::1"];
 /** Adds members or users to the cluster record, and writes their folders. Throws if one of the folders exists. */
 export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]): Promise<void> {
   for (const { folder } of holders) draft.requireAbsent(folder);
+  for (const holder of holders) holder.enrolledMs = draft.nowMs;
   draft.record.holders.push(...holders);
 
   for (const holder of holders) await issueCertificates(draft, { holder, keepsKeys: false });
@@ -33,17 +35,21 @@ export async function addHolders(draft: ClusterDraft, holders: readonly Holder[]
 /**
  * Writes new certificates into the folder of a member or user, and any of its other files that are missing. With `keepsKeys`, the
  * new certificates use the existing private keys, so that a program that reads the files during the change always finds a matching
- * pair.
+ * pair. A member's certificates are also valid for `formerHosts`.
  */
 export async function issueCertificates(
   draft: ClusterDraft,
-  { holder, keepsKeys }: { holder: Holder; keepsKeys: boolean },
+  { holder, keepsKeys, formerHosts = [] }: { holder: Holder; keepsKeys: boolean; formerHosts?: readonly string[] },
 ): Promise<void> {
   const { pki, record, nowMs } = draft;
-  const generation = issuingGeneration(record, holder);
   const period = periodOf(draft, holder.validityMs);
 
+  // A holder that is listed although the record revokes it has been replaced, or added again.
+  const enrolledMs = Math.max(holder.enrolledMs ?? 0, firstValidEnrollmentMs(draft, holder.folder));
+  holder.enrolledMs = enrolledMs;
+
   for (const name of certificatesOf(holder)) {
+    const generation = issuingGeneration(record, name);
     const ca = readCa(draft, { kind: caKindOf(name), generation });
     if (pki.expiryOf(ca.cert) <= nowMs)
       throw refusal(`the CA has expired: first run "etcdutl cert renew ${draft.shown()}"`);
@@ -51,8 +57,14 @@ export async function issueCertificates(
     const path = `${holder.folder}/tls/${name}`;
     const old = { cert: draft.read(`${path}.crt`) ?? "", key: draft.read(`${path}.key`) ?? "" };
     const key = keepsKeys && pki.isPair(old) ? old.key : pki.createKey();
-    const serial = newSerial(draft);
-    const request = { ...identityOf(holder, name), ...period, key, serial, organization: record.settings.name };
+    const serial = newSerial(draft, { folder: holder.folder, enrolledMs });
+    const request = {
+      ...identityOf(holder, name, formerHosts),
+      ...period,
+      key,
+      serial,
+      organization: record.settings.name,
+    };
     draft.write(`${path}.key`, key);
     draft.write(`${path}.crt`, await pki.issue(request, ca));
 
@@ -65,25 +77,24 @@ export async function issueCertificates(
   writeMissingSettings(draft, holder);
 }
 
-/** Returns a random serial number. Its first byte keeps it positive and of a fixed length. */
-export function newSerial({ pki }: ClusterDraft): string {
-  return `01${pki.randomHex(16)}`;
-}
-
 type Identity = Pick<CertificateRequest, "name" | "hasCommonName" | "hosts" | "usages">;
 
 /**
  * Returns the subject, hosts and key usages of a certificate. The client port's certificate is valid only for servers, so it cannot
  * log in. The peer port's certificate is also valid for clients, but is signed by a CA that client ports do not trust.
  */
-function identityOf(holder: Holder, certificate: CertificateName): Identity {
+function identityOf(holder: Holder, certificate: CertificateName, formerHosts: readonly string[]): Identity {
+  if (holder.kind === "user" && certificate === "server") {
+    const hosts = [...new Set([...(holder.proxyHosts ?? []), ...loopbackAddresses, "localhost"])];
+    return { name: `proxy ${holder.name}`, hasCommonName: false, hosts, usages: ["server"] };
+  }
   if (holder.kind === "user")
     return { name: holder.name, hasCommonName: !holder.isBrowser, hosts: [], usages: ["client"] };
 
   // The common name contains a space, so that it cannot be mistaken for a user name or a host name.
   const subject = { name: `member ${holder.name}`, hasCommonName: true };
   // Include the loopback addresses, because connections from a member on the same machine, or through an SSH tunnel, come from them.
-  const hosts = [holder.host, ...loopbackAddresses];
+  const hosts = [holder.host, ...formerHosts, ...loopbackAddresses];
   return certificate === "peer"
     ? { ...subject, hosts: [...new Set(hosts)], usages: ["server", "client"] }
     : { ...subject, hosts: [...new Set([...hosts, "localhost", ...holder.sans])], usages: ["server"] };
@@ -96,7 +107,7 @@ function writeMissingSettings(draft: ClusterDraft, holder: Holder): void {
   };
 
   if (holder.kind === "user") {
-    writeMissing("env", () => userEnvironment(draft.record, holder));
+    if (holder.proxyHosts === undefined) writeMissing("env", () => userEnvironment(draft.record, holder));
     return;
   }
   writeMissing("etcd.yaml", () => memberConfig(draft.record, holder));

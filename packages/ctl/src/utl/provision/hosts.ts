@@ -45,3 +45,10 @@ export function clientUrlOf({ host, clientPort }: MemberAddress): string {
 export function peerUrlOf({ host, peerPort }: MemberAddress): string {
   return urlOf(host, peerPort);
 }
+
+/** Returns the URLs on which a member listens for clients and for peers. */
+export function listenUrlsOf({ host, clientPort, peerPort }: MemberAddress): [client: string, peer: string] {
+  // A listener needs an IP address. For a DNS name, use 0.0.0.0, which binds all IPv4 and IPv6 addresses.
+  const address = kindOfHost(host) === "dns" && host !== "localhost" ? "0.0.0.0" : host;
+  return [urlOf(address, clientPort), urlOf(address, peerPort)];
+}

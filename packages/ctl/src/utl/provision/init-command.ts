@@ -3,24 +3,19 @@ import { readGoDuration } from "@etcd-ts/proto";
 import type { Command, Flag } from "../../cli/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
+import { changeFolder } from "./catch-up.ts";
 import { createCas } from "./cluster-cas.ts";
-import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
-import { type ClusterRecord, type Member, membersOf, type User } from "./cluster-record.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { type ClusterRecord, clusterNameOf, type Member, membersOf, type User } from "./cluster-record.ts";
 import { addHolders, backupKeyPath } from "./holder-files.ts";
-import { isLoopback, kindOfHost, parseHost } from "./hosts.ts";
-import { addedMembersText, newClusterText } from "./init-texts.ts";
-import { planMembers } from "./plan-members.ts";
+import { addedMembersText, newClusterText, renamedText } from "./init-texts.ts";
+import { checkHosts, parseSan, planMembers } from "./plan-members.ts";
 import { refusal } from "./refusal.ts";
+import { clusterNameInFiles, renameCluster } from "./rewrite-settings.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
 /** The flags that apply to the whole cluster. They can be used only with the first `init`, which creates the cluster. */
 const clusterFlags: readonly Flag[] = [
-  {
-    name: "cluster-name",
-    kind: "string",
-    preset: "",
-    usage: "Name of the cluster (default: etcd- and a random suffix)",
-  },
   {
     name: "witness-url",
     kind: "string",
@@ -47,6 +42,14 @@ const clusterFlags: readonly Flag[] = [
   },
 ];
 
+const clusterNameFlag: Flag = {
+  name: "cluster-name",
+  kind: "string",
+  preset: "",
+  usage: "Name of the cluster (default: etcd- and a random suffix). For an existing DIR: its new name, after a restore",
+};
+
+/** The flags that the first `init` records as the defaults for members that are added later. */
 const memberFlags: readonly Flag[] = [
   { name: "client-port", kind: "stringSlice", preset: "2379", usage: "Client port, or one for each member" },
   { name: "peer-port", kind: "stringSlice", preset: "2380", usage: "Peer port, or one for each member" },
@@ -65,24 +68,26 @@ const memberFlags: readonly Flag[] = [
   validityFlag,
 ];
 
+const usageError =
+  "expected a folder and then the members, as in: etcdutl init cluster m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3";
+
 /** Defines the command `etcdutl init`. */
 export const initCommand: Command<UtlSession> = {
   use: "init DIR NAME=HOST...",
   short: "Writes the configuration and certificates of a secure cluster",
   long: `Writes a folder for each member, DIR/admin for the administrator, and DIR/ca with the keys of the certificate authorities (CAs).
 The cluster has mutual TLS and authentication from its first request. HOST is a DNS name or an IP address.
-Members on the same host get ports that are 10 apart. Run it again with new names to add members. Nothing is overwritten.`,
+Members on the same host get ports that are 10 apart. Run it again with new names to add members, which get the options
+of the first ones. No key or certificate is overwritten.`,
   example: `  etcdutl init cluster m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3
   etcdutl init cluster m4=10.0.0.4`,
-  flags: [...memberFlags, ...clusterFlags],
+  flags: [...memberFlags, clusterNameFlag, ...clusterFlags],
   async run(session) {
     const [dir = "", ...members] = session.args;
-    if (members.length === 0 || /^[^/]*=[^/]*$/.test(dir))
-      throw refusal(
-        "expected a folder and then the members, as in: etcdutl init cluster m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3",
-      );
+    const isRenaming = session.flags.isSet(clusterNameFlag.name);
+    if ((members.length === 0 && !isRenaming) || /^[^/]*=[^/]*$/.test(dir)) throw refusal(usageError);
 
-    await withDraft(session, {
+    await changeFolder(session, {
       create: () => newRecord(session),
       use: (draft) => (draft.record.holders.length === 0 ? createCluster(session, draft) : addMembers(session, draft)),
     });
@@ -91,13 +96,11 @@ Members on the same host get ports that are 10 apart. Run it again with new name
 
 async function createCluster(session: UtlSession, draft: ClusterDraft): Promise<void> {
   const members = readMembers(session, draft.record);
-  const admin: User = {
-    kind: "user",
-    folder: "admin",
-    name: "root",
-    isBrowser: false,
-    validityMs: readValidityMs(session),
-  };
+  if (members[0] === undefined) throw refusal(usageError);
+
+  const { clientPort, peerPort, metricsPort, sans, validityMs } = members[0];
+  draft.record.defaults = { clientPort, peerPort, metricsPort, sans, validityMs };
+  const admin: User = { kind: "user", folder: "admin", name: "root", isBrowser: false, validityMs };
 
   await createCas(draft, draft.record.generation);
   if (draft.record.settings.backupUrl !== "") draft.write(backupKeyPath, `${draft.pki.randomHex(32)}\n`);
@@ -115,20 +118,29 @@ async function addMembers(session: UtlSession, draft: ClusterDraft): Promise<voi
       `--${clusterFlag.name} applies only to a new cluster: new members get the settings in ${draft.shown("ca/cluster.json")}`,
     );
 
+  const isRenaming = session.flags.isSet(clusterNameFlag.name);
+  const name = isRenaming ? checkedName(session.flags.text(clusterNameFlag.name)) : clusterNameInFiles(draft);
+  if (name !== undefined && (isRenaming || name !== clusterNameOf(draft.record))) renameCluster(draft, name);
+
   await addHolders(draft, members);
   draft.commit();
 
-  session.shell.out(addedMembersText(draft, members));
+  if (isRenaming) session.shell.out(renamedText(draft));
+  if (members.length > 0) session.shell.out(addedMembersText(draft, members));
 }
 
-function newRecord(session: UtlSession): ClusterRecord {
-  const { flags, provisioning } = session;
-  const name = flags.text("cluster-name") || `etcd-${provisioning.pki.randomHex(6)}`;
+function checkedName(name: string): string {
   // "etcd-cluster" is the default cluster token, which the server interprets as a cluster without a name.
   if (!/^[a-z\d][\w.-]{0,63}$/i.test(name) || name === "etcd-cluster")
     throw refusal(
       `invalid --cluster-name ${goQuote(name)}: use up to 64 letters, digits, ".", "_" and "-", and not "etcd-cluster"`,
     );
+  return name;
+}
+
+function newRecord(session: UtlSession): ClusterRecord {
+  const { flags, provisioning } = session;
+  const name = checkedName(flags.text(clusterNameFlag.name) || `etcd-${provisioning.pki.randomHex(6)}`);
 
   const compactionRetention = flags.text("auto-compaction-retention");
   const isDuration = readGoDuration(compactionRetention).ok && !compactionRetention.startsWith("-");
@@ -144,7 +156,15 @@ function newRecord(session: UtlSession): ClusterRecord {
     compactionRetention,
     skipsPeerSanVerification: flags.isOn("peer-skip-client-san-verification"),
   };
-  return { format: 1, settings, generation: 1, rotation: "none", holders: [], issued: [] };
+  const defaults = {
+    clientPort: 2379,
+    peerPort: 2380,
+    metricsPort: 2381,
+    sans: [],
+    validityMs: readValidityMs(session),
+  };
+  const revoked = { client: [], peer: [] };
+  return { format: 1, settings, defaults, generation: 1, rotation: "none", holders: [], issued: [], revoked };
 }
 
 function readStoreUrl({ flags, provisioning }: UtlSession, flag: string): string {
@@ -161,26 +181,15 @@ function readStoreUrl({ flags, provisioning }: UtlSession, flag: string): string
 function readMembers(session: UtlSession, record: ClusterRecord): Member[] {
   const { args, flags } = session;
   const existing = membersOf(record);
-  const added = planMembers(args.slice(1), { flags, existing });
-
-  const kinds = [...existing, ...added].filter(({ host }) => !isLoopback(host)).map(({ host }) => kindOfHost(host));
-  if (kinds.includes("ipv4") && kinds.includes("ipv6") && !record.settings.skipsPeerSanVerification)
-    throw refusal(
-      "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: use one kind, or create the cluster with --peer-skip-client-san-verification",
-    );
+  const { defaults } = record;
+  const added = planMembers(args.slice(1), { flags, existing, defaults });
+  checkHosts([...existing, ...added], record.settings);
 
   const shared = {
-    kind: "member",
-    sans: flags.list("san").map(parseSan),
+    kind: "member" as const,
+    sans: [...new Set([...defaults.sans, ...flags.list("san").map((text) => parseSan(text, "san"))])],
     bootstrapExpect: existing.length === 0 ? added.length : 0,
-    validityMs: readValidityMs(session),
-  } as const;
+    validityMs: flags.isSet(validityFlag.name) ? readValidityMs(session) : defaults.validityMs,
+  };
   return added.map((address) => ({ ...shared, ...address, folder: address.name }));
-}
-
-function parseSan(text: string): string {
-  const host = parseHost(text);
-  if (host === undefined)
-    throw refusal(`invalid --san ${goQuote(text)}: give a DNS name or IP address, without a scheme, port or wildcard`);
-  return host;
 }

@@ -1,6 +1,6 @@
 /** Formats the instructions that `etcdutl init` prints when it has finished. */
 import type { ClusterDraft } from "./cluster-draft.ts";
-import { type Member, membersOf } from "./cluster-record.ts";
+import { clusterNameOf, type Member, membersOf } from "./cluster-record.ts";
 import { backupKeyPath } from "./holder-files.ts";
 import { clientUrlOf, isLoopback } from "./hosts.ts";
 import { joinLine } from "./member-config.ts";
@@ -31,13 +31,21 @@ ${notes.join("\n")}
 
 /** Returns the instructions for starting added members, and for updating the existing config files. */
 export function addedMembersText(draft: ClusterDraft, added: readonly Member[]): string {
-  return `Added ${added.map(({ name }) => name).join(", ")} to the cluster ${draft.record.settings.name} in ${draft.shown()}.
+  return `Added ${added.map(({ name }) => name).join(", ")} to the cluster ${clusterNameOf(draft.record)} in ${draft.shown()}.
 
 ${startText(draft, added)}
 A new member joins the running cluster by itself. Then replace this line in the other members' etcd.yaml, for their next start:
   ${joinLine(draft.record)}
 and this line in the env files:
   ${endpointsLine(draft.record)}
+`;
+}
+
+/** Returns the instructions for giving the members the cluster's new name. */
+export function renamedText(draft: ClusterDraft): string {
+  const name = clusterNameOf(draft.record);
+  return `The cluster in ${draft.shown()} is now named ${name}. Each member's etcd.yaml must have this line, as those in the folder do:
+  initial-cluster-token: "${name}"
 `;
 }
 

@@ -2,9 +2,12 @@
 import type { Command } from "../../cli/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
-import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
-import type { User } from "./cluster-record.ts";
+import { changeFolder } from "./catch-up.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { type ClusterRecord, membersOf, type User } from "./cluster-record.ts";
 import { addHolders } from "./holder-files.ts";
+import { clientUrlOf } from "./hosts.ts";
+import { parseSan } from "./plan-members.ts";
 import { refusal } from "./refusal.ts";
 import { readValidityMs, validityFlag } from "./validity-flag.ts";
 
@@ -18,7 +21,7 @@ export const issueCommand: Command<UtlSession> = {
   long: "Writes the certificate, its key and an env file to DIR/users/USER. Create the user and its roles with etcdctl.",
   argumentCount: 2,
   flags: [
-    validityFlag,
+    { ...validityFlag, preset: "", usage: `${validityFlag.usage} (default: as for the cluster)` },
     {
       name: "browser",
       kind: "bool",
@@ -26,8 +29,14 @@ export const issueCommand: Command<UtlSession> = {
       usage:
         "Issue a certificate for the dashboard and the JSON gateway. It only opens the connection; its holder logs in with a password",
     },
+    {
+      name: "proxy",
+      kind: "stringSlice",
+      preset: "",
+      usage: "Issue the certificates of a gRPC proxy that clients reach under these DNS names or IP addresses",
+    },
   ],
-  run: (session) => withDraft(session, { use: (draft) => issue(session, draft) }),
+  run: (session) => changeFolder(session, { use: (draft) => issue(session, draft) }),
 };
 
 async function issue(session: UtlSession, draft: ClusterDraft): Promise<void> {
@@ -43,17 +52,23 @@ async function issue(session: UtlSession, draft: ClusterDraft): Promise<void> {
       `${name} already has a certificate: renew it with "etcdutl cert renew ${draft.shown()} ${folder}", or revoke it`,
     );
 
+  const proxyHosts = session.flags.list("proxy").map((host) => parseSan(host, "proxy"));
+  const isProxy = session.flags.isSet("proxy");
+  if (isProxy) draft.record.format = 2;
+
   const user: User = {
     kind: "user",
     folder,
     name,
-    isBrowser: session.flags.isOn("browser"),
-    validityMs: readValidityMs(session),
+    isBrowser: isProxy || session.flags.isOn("browser"),
+    ...(isProxy && { proxyHosts }),
+    validityMs: session.flags.isSet(validityFlag.name) ? readValidityMs(session) : draft.record.defaults.validityMs,
   };
   await addHolders(draft, [user]);
   draft.commit();
 
-  session.shell.out(user.isBrowser ? browserText(draft, user) : userText(draft, user));
+  if (isProxy) session.shell.out(proxyText(draft.record, draft.shown(folder)));
+  else session.shell.out(user.isBrowser ? browserText(draft, user) : userText(draft, user));
 }
 
 function userText(draft: ClusterDraft, { name, folder }: User): string {
@@ -77,5 +92,15 @@ Convert it to PKCS #12:
   openssl pkcs12 -export -in ${file("client.crt")} -inkey ${file("client.key")} -out ${draft.shown(`${folder}/browser.p12`)}
 Import browser.p12 into the browser as your certificate, and ${file("ca.crt")} as an authority.
 Then log in to the dashboard as a user with a password, such as one from: etcdctl user add ${name}
+`;
+}
+
+function proxyText(record: ClusterRecord, shownFolder: string): string {
+  return `Issued the certificates of a proxy in ${shownFolder}. Copy that folder to its host, and start it there:
+  etcd grpc-proxy start --listen-addr 0.0.0.0:23790 --endpoints ${membersOf(record).map(clientUrlOf).join(",")} \\
+    --cacert tls/ca.crt --cert tls/client.crt --key tls/client.key \\
+    --cert-file tls/server.crt --key-file tls/server.key --trusted-ca-file tls/ca.crt --client-crl-file tls/client.crl
+
+Its clients need a certificate to connect, and a password to log in.
 `;
 }

@@ -17,9 +17,9 @@ interface Listed {
 export const listCommand: Command<UtlSession> = {
   use: "list DIR",
   short: "Lists the certificates and when they expire",
-  long: 'Lists the newest certificates that were issued. "etcdctl doctor" checks the ones that the members use.',
+  long: 'Lists the newest certificates that were issued. "etcdutl cert check" checks the ones that the members use.',
   argumentCount: 1,
-  run: (session) => withDraft(session, { use: (draft) => list(session, draft) }),
+  run: (session) => withDraft(session, { isReadOnly: true, use: (draft) => list(session, draft) }),
 };
 
 function list(session: UtlSession, draft: ClusterDraft): void {

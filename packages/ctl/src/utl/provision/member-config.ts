@@ -1,6 +1,6 @@
 /** Generates a member's `etcd.yaml`, with mutual TLS, authentication, `join`, and the settings of the production checklist. */
-import { type ClusterRecord, type Member, membersOf } from "./cluster-record.ts";
-import { clientUrlOf, kindOfHost, peerUrlOf, urlOf } from "./hosts.ts";
+import { type ClusterRecord, clusterNameOf, type Member, membersOf } from "./cluster-record.ts";
+import { clientUrlOf, listenUrlsOf, peerUrlOf } from "./hosts.ts";
 
 /** Returns the `join` setting that lists all members. */
 export function joinLine(record: ClusterRecord): string {
@@ -31,16 +31,15 @@ export function memberConfig(record: ClusterRecord, member: Member): string {
 }
 
 function addressLines(member: Member): string[] {
-  // A listener needs an IP address. For a DNS name, use 0.0.0.0, which binds all IPv4 and IPv6 addresses.
-  const listenHost = kindOfHost(member.host) === "dns" && member.host !== "localhost" ? "0.0.0.0" : member.host;
+  const [listenClientUrl, listenPeerUrl] = listenUrlsOf(member);
   const metrics = [
     "# /metrics, /livez and /readyz, without TLS or a login.",
     `listen-metrics-urls: "http://127.0.0.1:${member.metricsPort}"`,
   ];
   return [
-    `listen-client-urls: ${quoted(urlOf(listenHost, member.clientPort))}`,
+    `listen-client-urls: ${quoted(listenClientUrl)}`,
     `advertise-client-urls: ${quoted(clientUrlOf(member))}`,
-    `listen-peer-urls: ${quoted(urlOf(listenHost, member.peerPort))}`,
+    `listen-peer-urls: ${quoted(listenPeerUrl)}`,
     `initial-advertise-peer-urls: ${quoted(peerUrlOf(member))}`,
     ...(member.metricsPort === 0 ? [] : metrics),
   ];
@@ -49,7 +48,7 @@ function addressLines(member: Member): string[] {
 function clusterLines(record: ClusterRecord, { bootstrapExpect }: Member): string[] {
   return [
     "# The cluster's name, and the peer URLs of all its members.",
-    `initial-cluster-token: ${quoted(record.settings.name)}`,
+    `initial-cluster-token: ${quoted(clusterNameOf(record))}`,
     joinLine(record),
     ...(bootstrapExpect === 0 ? [] : [`bootstrap-expect: ${bootstrapExpect}`]),
     "# The cluster starts with authentication enabled. A client certificate with the common name root logs in as root.",

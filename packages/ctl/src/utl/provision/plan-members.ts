@@ -1,13 +1,14 @@
 /** Turns the `NAME=HOST` arguments and port flags of `etcdutl init` into members whose names and ports do not collide. */
 import type { FlagValues } from "../../cli/index.ts";
 import { goQuote } from "../../text/index.ts";
-import type { MemberAddress } from "./cluster-record.ts";
-import { isLoopback, parseHost } from "./hosts.ts";
+import type { ClusterSettings, Defaults, MemberAddress } from "./cluster-record.ts";
+import { isLoopback, kindOfHost, parseHost } from "./hosts.ts";
 import { refusal } from "./refusal.ts";
 
 /** Matches a valid member name. The name is also a folder name, and part of a certificate's common name (at most 64 characters). */
 const memberName = /^[a-z\d][\w.-]{0,56}$/i;
 const reservedNames = ["admin", "ca", "users"];
+const portFields = { "client-port": "clientPort", "peer-port": "peerPort", "metrics-port": "metricsPort" } as const;
 const portFlags = ["client-port", "peer-port", "metrics-port"] as const;
 /** The difference between the port numbers of consecutive members on the same host. */
 const portStride = 10;
@@ -16,32 +17,68 @@ const portMax = 65_535;
 interface Planning {
   readonly flags: FlagValues;
   readonly existing: readonly MemberAddress[];
+  /** The ports for which no flag is set. */
+  readonly defaults: Defaults;
 }
 
 /** Returns the new members, in the order of the arguments. Throws if an argument or port is unusable. */
-export function planMembers(args: readonly string[], { flags, existing }: Planning): MemberAddress[] {
+export function planMembers(args: readonly string[], { flags, existing, defaults }: Planning): MemberAddress[] {
   const members = [...existing];
   for (const [index, arg] of args.entries()) {
     const { name, host } = parseMember(arg);
     // Compare names case-insensitively: they are folder names, and some file systems ignore case.
     if (members.some((other) => other.name.toLowerCase() === name.toLowerCase()))
-      throw refusal(`the cluster already has a member named ${name}, and init overwrites nothing`);
-
-    const [first] = members;
-    if (first !== undefined && isLoopback(first.host) !== isLoopback(host))
       throw refusal(
-        `${first.host} and ${host} cannot be in one cluster: other machines cannot reach a loopback address`,
+        `the cluster already has a member named ${name}, and init overwrites nothing: to change its address or names, use "etcdutl cert renew"`,
       );
 
     const neighbours = members.filter((other) => other.host === host || isLoopback(host));
-    const wanted = portFlags.map((flag) => readPort(flags, { flag, index, count: args.length }));
+    const wanted = portFlags.map((flag) => {
+      const port = defaults[portFields[flag]];
+      return flags.isSet(flag) ? readPort(flags, { flag, index, count: args.length }) : { port, isFixed: port === 0 };
+    });
     const [clientPort = 0, peerPort = 0, metricsPort = 0] = choosePorts(wanted, { name, neighbours });
     members.push({ name, host, clientPort, peerPort, metricsPort });
   }
   return members.slice(existing.length);
 }
 
-function parseMember(arg: string): { name: string; host: string } {
+/** Throws unless the members can all connect to each other, and no two of them use one port of one host. */
+export function checkHosts(members: readonly MemberAddress[], { skipsPeerSanVerification }: ClusterSettings): void {
+  const local = members.find(({ host }) => isLoopback(host));
+  const remote = members.filter(({ host }) => !isLoopback(host));
+  if (local !== undefined && remote[0] !== undefined)
+    throw refusal(
+      `${local.host} and ${remote[0].host} cannot be in one cluster: other machines cannot reach a loopback address`,
+    );
+
+  const kinds = remote.map(({ host }) => kindOfHost(host));
+  if (kinds.includes("ipv4") && kinds.includes("ipv6") && !skipsPeerSanVerification)
+    throw refusal(
+      "with both IPv4 and IPv6 hosts, members connect from addresses that their certificates lack: use one kind, or create the cluster with --peer-skip-client-san-verification",
+    );
+
+  const owners = new Map<string, string>();
+  for (const { name, host, clientPort, peerPort, metricsPort } of members)
+    for (const port of [clientPort, peerPort, metricsPort].filter((one) => one !== 0)) {
+      const owner = owners.get(`${host} ${port}`);
+      if (owner !== undefined) throw refusal(`${owner} and ${name} cannot both use port ${port} of ${host}`);
+      owners.set(`${host} ${port}`, name);
+    }
+}
+
+/** Parses a value of a flag such as `--san`. Throws unless it is a DNS name or an IP address. */
+export function parseSan(text: string, flag: string): string {
+  const host = parseHost(text.trim());
+  if (host === undefined)
+    throw refusal(
+      `invalid --${flag} ${goQuote(text)}: give a DNS name or IP address, without a scheme, port or wildcard`,
+    );
+  return host;
+}
+
+/** Parses an argument `NAME=HOST`. Throws if either part is unusable. */
+export function parseMember(arg: string): { name: string; host: string } {
   const [, name, hostText] = /^([^=]*)=(.*)$/s.exec(arg) ?? [];
   if (name === undefined || hostText === undefined)
     throw refusal(`invalid member ${goQuote(arg)}: expected NAME=HOST, such as m1=10.0.0.1`);
@@ -82,7 +119,7 @@ function readPort(
   const portMin = flag === "metrics-port" ? 0 : 1;
   if (!/^\d+$/.test(text) || port < portMin || port > portMax)
     throw refusal(`invalid --${flag} ${goQuote(text)}: expected a number from ${portMin} to ${portMax}`);
-  return { port, isFixed: port === 0 || (flags.isSet(flag) && values.length === count) };
+  return { port, isFixed: port === 0 || values.length === count };
 }
 
 /** Returns a member's ports. The ports that are not fixed are raised together by `portStride` until all are free on its host. */

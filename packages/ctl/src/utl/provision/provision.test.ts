@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
-import {
+import fs, {
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -13,17 +14,23 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { nodeArchives, nodeDataFiles, nodeProvisioning } from "../../adapters/data/index.ts";
 import { NodeShell } from "../../adapters/index.ts";
-import { ExitError } from "../../ports/index.ts";
+import { ExitError, type Provisioning } from "../../ports/index.ts";
 import { runEtcdutl } from "../etcdutl.ts";
 
 const dayMs = 86_400_000;
 const serverAuth = "1.3.6.1.5.5.7.3.1";
 const clientAuth = "1.3.6.1.5.5.7.3.2";
+/** The real folder and cryptography, with members that cannot be reached. */
+const offline: Provisioning = {
+  ...nodeProvisioning,
+  probe: async () => ({ ok: false, error: "no network", isClosed: false }),
+};
 
 /** Runs etcdutl on a temporary cluster folder, with a clock that the test sets through `nowMs`. */
 class Site {
@@ -42,8 +49,8 @@ class Site {
     const out = (text: string) => {
       output += text;
     };
-    const shell = Object.assign(new NodeShell(), { words, out, nowMs: () => this.nowMs });
-    assert.equal(await runEtcdutl(shell, nodeDataFiles, { archives: nodeArchives, provisioning: nodeProvisioning }), 0);
+    const shell = Object.assign(new NodeShell(), { words, out, err: out, nowMs: () => this.nowMs });
+    assert.equal(await runEtcdutl(shell, nodeDataFiles, { archives: nodeArchives, provisioning: offline }), 0);
     return output;
   }
 
@@ -283,4 +290,140 @@ test("the paths in the admin's env file stay valid after its folder is moved, an
     });
     assert.equal(stdout, expected, stderr);
   }
+});
+
+test("added members and users get the names, ports and validity of the first init, and of later renewals", async (t) => {
+  const site = new Site(t);
+  await site.run(
+    "init DIR m1=a --san lb.example.com,old.example.com --client-port 12379 --metrics-port 0 --validity 90d",
+  );
+  await site.run("cert renew DIR --san 10.0.0.9 --remove-san old.example.com");
+  await site.run("cert renew DIR m1 --san only.example.com");
+  await site.run("init DIR m2=b");
+  await site.run("cert issue DIR alice");
+
+  const namesOf = (member: string) =>
+    site.certificate(`${member}/tls/server.crt`).subjectAltName?.split("localhost, ")[1];
+  assert.equal(namesOf("m1"), "DNS:lb.example.com, IP Address:10.0.0.9, DNS:only.example.com");
+  assert.equal(namesOf("m2"), "DNS:lb.example.com, IP Address:10.0.0.9");
+  assert.match(site.read("m2/etcd.yaml"), /^advertise-client-urls: "https:\/\/b:12379"$/m);
+  assert.doesNotMatch(site.read("m2/etcd.yaml"), /metrics/);
+  for (const path of ["m2/tls/peer.crt", "users/alice/tls/client.crt"])
+    assert.equal(Date.parse(site.certificate(path).validTo), site.nowMs + 90 * dayMs);
+
+  await site.refuses("cert renew DIR alice --san x", /applies to members/);
+  await site.refuses("cert renew DIR --remove-san typo", /has not added that name/);
+});
+
+test("cert renew NAME=HOST changes a member's address in its certificates and in all files, and keeps edits", async (t) => {
+  const site = new Site(t);
+  await site.run("init DIR m1=10.0.0.1 m2=10.0.0.2 m3=10.0.0.3");
+  writeFileSync(join(site.dir, "m2/etcd.yaml"), `${site.read("m2/etcd.yaml")}log-level: debug\n`);
+  const before = site.contents();
+
+  await site.refuses("cert renew DIR m2=10.0.0.1", /m1 and m2 cannot both use port 2379/);
+  await site.refuses("cert renew DIR m2=localhost", /cannot reach a loopback address/);
+  await site.run("cert renew DIR m2=10.0.0.22");
+
+  for (const path of ["m1/etcd.yaml", "m2/etcd.yaml", "admin/env"])
+    assert.equal(site.read(path), before.get(path)?.replaceAll("10.0.0.2:", "10.0.0.22:"));
+  for (const address of ["10.0.0.2", "10.0.0.22"]) assert.ok(site.certificate("m2/tls/peer.crt").checkIP(address));
+
+  await site.run("cert renew DIR");
+  assert.equal(site.certificate("m2/tls/peer.crt").checkIP("10.0.0.2"), undefined);
+});
+
+test("a member that is added after a restore under a new cluster name gets that name, and the CAs keep theirs", async (t) => {
+  const site = new Site(t);
+  await site.run("init DIR m1=a --cluster-name first");
+  const { subject } = site.certificate("m1/tls/peer-ca.crt");
+
+  await site.run("init DIR --cluster-name second");
+  assert.match(site.read("m1/etcd.yaml"), /^initial-cluster-token: "second"$/m);
+
+  writeFileSync(join(site.dir, "m1/etcd.yaml"), site.read("m1/etcd.yaml").replace('"second"', "edited"));
+  await site.run("init DIR m2=b");
+  assert.match(site.read("m2/etcd.yaml"), /^initial-cluster-token: "edited"$/m);
+
+  site.nowMs += 4000 * dayMs;
+  await site.run("cert renew DIR");
+  assert.equal(site.certificate("m1/tls/peer-ca.crt").subject, subject);
+});
+
+test("an older backup of ca/ undoes neither a revocation nor a rotation", async (t) => {
+  const site = new Site(t);
+  const backup = join(site.parent, "backup");
+  const restore = () => cpSync(backup, join(site.dir, "ca"), { recursive: true });
+  await site.run("init DIR m1=a");
+  await site.run("cert issue DIR alice");
+  cpSync(join(site.dir, "ca"), backup, { recursive: true });
+
+  await site.run("cert revoke DIR alice");
+  restore();
+  assert.match(await site.run("cert renew DIR"), /of m1, admin\.[\s\S]*users\/alice had been revoked/);
+  assert.ok(site.isRevoked(site.certificate("users/alice/tls/client.crt"), "client.crl"));
+
+  await site.run("cert rotate DIR");
+  restore();
+  for (const command of ["renew", "rotate"]) await site.refuses(`cert ${command} DIR`, /from before a rotation/);
+});
+
+test("a folder that release 1.2 wrote keeps its options and revocations, and its certificates can be revoked", async (t) => {
+  const site = new Site(t);
+  const golden = new URL("../../../src/utl/provision/testdata/folder-1.2.json", import.meta.url);
+  for (const [path, content] of Object.entries<string>(JSON.parse(readFileSync(golden, "utf8")))) {
+    mkdirSync(dirname(join(site.dir, path)), { recursive: true });
+    writeFileSync(join(site.dir, path), content);
+  }
+  const alice = site.certificate("users/alice/tls/client.crt");
+  site.nowMs = Date.parse(alice.validTo) - dayMs;
+
+  await site.run("cert renew DIR");
+  await site.run("init DIR m3=10.0.0.3");
+  assert.ok(site.certificate("m3/tls/server.crt").checkHost("lb.example.com"));
+  assert.match(site.read("m3/etcd.yaml"), /10.0.0.3:12379/);
+  assert.ok(site.isRevoked(site.certificate("users/bob/tls/client.crt"), "client.crl"));
+  assert.ok(!site.isRevoked(alice, "client.crl"));
+
+  await site.run("cert revoke DIR alice");
+  assert.ok(site.isRevoked(alice, "client.crl"));
+});
+
+test("cert list works on a folder whose lock cannot be opened, also with an interrupted commit", async (t) => {
+  const site = new Site(t);
+  await site.run("init DIR m1=a");
+  mkdirSync(join(site.dir, "ca/pending/ca"), { recursive: true });
+  renameSync(join(site.dir, "ca/cluster.json"), join(site.dir, "ca/pending/ca/cluster.json"));
+
+  // File modes do not stop root, so make the file system report that it is read-only.
+  const { openSync } = fs;
+  t.mock.method(fs, "openSync", (...args: Parameters<typeof openSync>) => {
+    if (!String(args[0]).endsWith("ca/lock")) return openSync(...args);
+    throw Object.assign(new Error("EROFS: read-only file system"), { code: "EROFS", syscall: "open" });
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+
+  assert.match(await site.run("cert list DIR"), /admin\/tls/);
+  await site.refuses("cert renew DIR", /read-only/);
+});
+
+test("a proxy's certificates have no common name, it gets the revocation lists, and a rotation treats it as both client and server", async (t) => {
+  const site = new Site(t);
+  await site.run("init DIR m1=a");
+  await site.run("cert issue DIR gate --proxy proxy.example.com");
+  assert.ok(site.certificate("users/gate/tls/server.crt").checkHost("proxy.example.com"));
+  assert.doesNotMatch(site.certificate("users/gate/tls/client.crt").subject, /CN=/);
+
+  assert.match(await site.run("cert revoke DIR admin"), /proxy gate/);
+  assert.equal(site.read("users/gate/tls/client.crl"), site.read("m1/tls/client.crl"));
+
+  assert.match(await site.run("cert rotate DIR"), /proxy gate/);
+  writeFileSync(join(site.dir, "ca/cluster.json"), site.read("ca/cluster.json").replace('"trust"', '"clients"'));
+  await site.run("cert renew DIR gate");
+  const issuers = ["client", "server"].map((name) => site.certificate(`users/gate/tls/${name}.crt`).issuer.at(-1));
+  assert.deepEqual(issuers, ["2", "1"]);
 });

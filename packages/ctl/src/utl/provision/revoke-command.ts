@@ -1,13 +1,15 @@
 /** `etcdutl cert revoke`: puts all certificates of a member or user on the members' revocation lists. */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
+import { changeFolder } from "./catch-up.ts";
 import { writeTrust } from "./cluster-cas.ts";
-import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
-import { type Holder, membersOf } from "./cluster-record.ts";
-import { copyText } from "./copy-text.ts";
-import { findHolder } from "./find-holder.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { caKindOf, caKinds, certificatesOf, type Holder, membersOf, serversOf } from "./cluster-record.ts";
+import { checkText, copyText } from "./copy-text.ts";
+import { findHolder, foldersNamed } from "./find-holder.ts";
 import { issueCertificates } from "./holder-files.ts";
 import { refusal } from "./refusal.ts";
+import { revokeEnrollment } from "./revocations.ts";
 
 /** Defines the command `etcdutl cert revoke`. */
 export const revokeCommand: Command<UtlSession> = {
@@ -23,28 +25,54 @@ Remove a member from the cluster before you revoke it. "admin" is always replace
       preset: "false",
       usage: "Keep the user or member, with new keys and certificates",
     },
+    {
+      name: "force",
+      kind: "bool",
+      preset: "false",
+      usage: "Revoke a NAME that DIR does not list, because DIR was restored from an earlier backup",
+    },
   ],
-  run: (session) => withDraft(session, { use: (draft) => revoke(session, draft) }),
+  run: (session) => changeFolder(session, { use: (draft) => revoke(session, draft) }),
 };
 
-async function revoke({ args, flags, shell }: UtlSession, draft: ClusterDraft): Promise<void> {
-  const { record } = draft;
-  const holder = findHolder(record, args[1] ?? "");
+async function revoke(session: UtlSession, draft: ClusterDraft): Promise<void> {
+  const { args, flags, shell } = session;
+  const { record, nowMs } = draft;
+  const [, name = ""] = args;
+  const isListed = record.holders.some(({ folder }) => foldersNamed(name).includes(folder));
+  if (!isListed && flags.isOn("force")) return revokeUnlisted(session, draft, name);
+
+  const holder = findHolder(record, name, ". If it was added after the backup that this folder is from, add --force");
   const isReplaced = flags.isOn("replace") || holder.folder === "admin";
   if (!isReplaced && membersOf(record).every((member) => member === holder))
     throw refusal(`${holder.name} is the only member: add --replace to give it new keys`);
 
-  for (const issued of record.issued) if (issued.folder === holder.folder) issued.revokedMs ??= draft.nowMs;
+  // Revoke up to now, because a restored folder does not know of the holder's later enrollments.
+  const enrolledMs = Math.max(nowMs, holder.enrolledMs ?? 0);
+  revokeEnrollment(draft, { folder: holder.folder, enrolledMs }, certificatesOf(holder).map(caKindOf));
   if (isReplaced) await issueCertificates(draft, { holder, keepsKeys: false });
   else record.holders = record.holders.filter((other) => other !== holder);
 
-  const changed = record.holders.filter((other) => other === holder || other.kind === "member");
+  const changed = [...new Set([...serversOf(record), ...(isReplaced ? [holder] : [])])];
   await writeTrust(draft, changed);
   draft.commit();
 
   const outcome = isReplaced ? "It has new keys and certificates." : `You can delete ${draft.shown(holder.folder)}.`;
   shell.out(`Revoked the certificates of ${holder.folder}. ${outcome}\n\n${copyText(draft, changed)}`);
+  shell.out(`\n${checkText(draft)}`);
   shell.out(`\nOpen connections are not closed. ${disconnectAdvice(holder, isReplaced)}\n`);
+}
+
+async function revokeUnlisted({ shell }: UtlSession, draft: ClusterDraft, name: string): Promise<void> {
+  for (const folder of foldersNamed(name))
+    revokeEnrollment(draft, { folder, enrolledMs: draft.nowMs }, folder.startsWith("users/") ? ["client"] : caKinds);
+
+  const servers = serversOf(draft.record);
+  await writeTrust(draft, servers);
+  draft.commit();
+
+  const limit = "A certificate from etcdutl 1.2 is not covered: for that, rotate the CAs.";
+  shell.out(`Revoked the certificates of ${name}. ${limit}\n\n${copyText(draft, servers)}\n${checkText(draft)}`);
 }
 
 function disconnectAdvice(holder: Holder, isReplaced: boolean): string {

@@ -5,11 +5,14 @@
  */
 import type { Command } from "../../cli/index.ts";
 import type { UtlSession } from "../utl-session.ts";
+import { changeFolder } from "./catch-up.ts";
 import { caPaths, createCas, writeTrust } from "./cluster-cas.ts";
-import { type ClusterDraft, withDraft } from "./cluster-draft.ts";
-import { caKinds, type Holder, membersOf, usersOf } from "./cluster-record.ts";
+import type { ClusterDraft } from "./cluster-draft.ts";
+import { caKinds, type Holder, membersOf, serversOf, usersOf } from "./cluster-record.ts";
+import { compareMembers } from "./compare-members.ts";
 import { copyText } from "./copy-text.ts";
 import { issueCertificates } from "./holder-files.ts";
+import { probeMembers } from "./member-probes.ts";
 import { refusal } from "./refusal.ts";
 import { type Expectation, findRotationProblems } from "./rotation-checks.ts";
 
@@ -27,14 +30,16 @@ It first connects to the client and peer port of every member, and refuses to co
       preset: "false",
       usage: "Confirm, for step 3, that all clients use the files of step 2",
     },
+    { name: "again", kind: "bool", preset: "false", usage: "Start a new rotation after one has been completed" },
   ],
-  run: (session) => withDraft(session, { use: async (draft) => session.shell.out(await takeNextStep(session, draft)) }),
+  run: (session) =>
+    changeFolder(session, { use: async (draft) => session.shell.out(await takeNextStep(session, draft)) }),
 };
 
 function takeNextStep(session: UtlSession, draft: ClusterDraft): Promise<string> {
   switch (draft.record.rotation) {
     case "none":
-      return trustNewCas(draft);
+      return trustNewCas(session, draft);
     case "trust":
       return reissueUsers(session, draft);
     case "clients":
@@ -46,8 +51,18 @@ function takeNextStep(session: UtlSession, draft: ClusterDraft): Promise<string>
   }
 }
 
-async function trustNewCas(draft: ClusterDraft): Promise<string> {
+async function trustNewCas(session: UtlSession, draft: ClusterDraft): Promise<string> {
   const { record } = draft;
+  if (record.generation > 1 && !session.flags.isOn("again"))
+    throw refusal("the last rotation is complete, and nothing was changed. To start another one, add --again");
+
+  // A folder that was restored from before step 1 would otherwise replace the CAs of a rotation that is in progress.
+  const foreign = compareMembers(draft, await probeMembers(session, draft)).find(({ cause }) => cause === "foreign CA");
+  if (foreign !== undefined)
+    throw refusal(
+      `${foreign.message}, so nothing was changed. For the remedy, run: etcdutl cert check ${draft.shown()}`,
+    );
+
   await createCas(draft, record.generation + 1);
   record.rotation = "trust";
   await writeTrust(draft, record.holders);
@@ -55,7 +70,7 @@ async function trustNewCas(draft: ClusterDraft): Promise<string> {
 
   return stepText(draft, {
     done: "Step 1 of 5: created new CAs, which members will trust in addition to the old ones.",
-    copied: membersOf(record),
+    copied: serversOf(record),
   });
 }
 
@@ -84,12 +99,12 @@ async function reissueMembers(session: UtlSession, draft: ClusterDraft): Promise
     );
   await requireInPlace(session, { draft, step: 1, expectation: "accepts new" });
 
-  const members = membersOf(draft.record);
+  const servers = serversOf(draft.record);
   draft.record.rotation = "members";
-  for (const holder of members) await issueCertificates(draft, { holder, keepsKeys: false });
+  for (const holder of servers) await issueCertificates(draft, { holder, keepsKeys: false });
   draft.commit();
 
-  return stepText(draft, { done: "Step 3 of 5: members have certificates of the new CAs.", copied: members });
+  return stepText(draft, { done: "Step 3 of 5: members have certificates of the new CAs.", copied: servers });
 }
 
 async function retireOldCas(session: UtlSession, draft: ClusterDraft): Promise<string> {

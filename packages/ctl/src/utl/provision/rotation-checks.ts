@@ -1,15 +1,15 @@
 /**
- * Checks which CAs the running members really use, by connecting to both of their ports. The probes present short-lived certificates that
- * exist only in memory and name no user.
+ * Checks which CAs the running members really use, by connecting to both of their ports. It needs no report from them,
+ * so it works with every release.
  */
 import type { Credentials, ProbeResult } from "../../ports/index.ts";
 import { goQuote } from "../../text/index.ts";
 import type { UtlSession } from "../utl-session.ts";
-import { caBundle, dayMs, periodOf, readCa } from "./cluster-cas.ts";
+import { caBundle, readCa } from "./cluster-cas.ts";
 import type { ClusterDraft } from "./cluster-draft.ts";
 import { type CaKind, caKinds, type Member, membersOf } from "./cluster-record.ts";
-import { newSerial } from "./holder-files.ts";
 import { clientUrlOf, peerUrlOf } from "./hosts.ts";
+import { memberListIn, probeCredentials, strangersIn } from "./member-probes.ts";
 
 /** How every port must treat certificates of the new and old CAs before the next rotation step. Each value implies the earlier ones. */
 export type Expectation = "accepts new" | "presents new" | "rejects old";
@@ -68,43 +68,19 @@ async function checkPort(
     if (!withOld.isClosed) return [`${port} failed the check: ${withOld.error}`];
   }
 
-  return kind === "peer" ? checkMemberList(draft, { port, text: withNew.text }) : [];
-}
-
-async function probeCredentials(draft: ClusterDraft, ca: Credentials): Promise<Credentials> {
-  const key = draft.pki.createKey();
-  const request = {
-    ...periodOf(draft, dayMs),
-    key,
-    serial: newSerial(draft),
-    organization: draft.record.settings.name,
-    name: "etcdutl cert rotate",
-    hasCommonName: false,
-    // A peer port accepts a certificate without SANs from any address.
-    hosts: [],
-    usages: ["client"] as const,
-  };
-  return { key, cert: await draft.pki.issue(request, ca) };
+  return kind === "peer" ? checkMemberList(draft, { port, result: withNew }) : [];
 }
 
 /**
  * Returns a line for each cluster member that is missing from `cluster.json`. Such a member would get no new files, so the
  * rotation would lock it out.
  */
-function checkMemberList(draft: ClusterDraft, { port, text }: { port: string; text: string }): string[] {
-  let names: string[];
-  try {
-    const listed = JSON.parse(text) as { readonly name?: string; readonly peerURLs: readonly string[] }[];
-    names = listed.map(({ name, peerURLs }) => name || peerURLs.join(","));
-  } catch {
-    return [`${port} has no member list: wait until it has joined the cluster`];
-  }
+function checkMemberList(draft: ClusterDraft, { port, result }: { port: string; result: ProbeResult }): string[] {
+  const listed = memberListIn(result);
+  if (listed === undefined) return [`${port} has no member list: wait until it has joined the cluster`];
 
-  const known = new Set(membersOf(draft.record).flatMap((member) => [member.name, peerUrlOf(member)]));
-  return names
-    .filter((name) => !known.has(name))
-    .map(
-      (name) =>
-        `the cluster has a member ${goQuote(name)} that ${draft.shown()} lacks: remove it, or add it with "etcdutl init"`,
-    );
+  return strangersIn(draft, listed).map(
+    (name) =>
+      `the cluster has a member ${goQuote(name)} that ${draft.shown()} lacks: remove it, or add it with "etcdutl init"`,
+  );
 }

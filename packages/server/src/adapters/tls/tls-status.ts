@@ -4,7 +4,7 @@ import type { Metrics, PortTls, TlsReport } from "../../ports/index.ts";
 import { digestOf } from "./describe-certificates.ts";
 import type { TlsMaterial } from "./tls-material.ts";
 
-type Port = keyof TlsReport;
+type Port = "client" | "peer";
 
 /** The TLS material of the ports that a server has opened so far. */
 export class TlsStatus {

@@ -160,9 +160,9 @@ export class PeerServer {
         const { method, path, headers } = request;
         if (headers["origin"] !== undefined && membershipPaths.test(path))
           return textResponse(403, "requests from browsers are not accepted");
-        const { tlsStatus } = this.#parts;
+        const { tlsStatus, config } = this.#parts;
         if (method === "GET" && path === tlsReportPath && tlsStatus !== undefined)
-          return textResponse(200, JSON.stringify(tlsStatus.report()));
+          return textResponse(200, JSON.stringify({ clusterName: config.initialClusterToken, ...tlsStatus.report() }));
         const early = method === "POST" ? this.#earlyRoutes?.respond({ method, path, body }) : undefined;
         if (early !== undefined) return early;
         // The signal is never aborted: these routes never block for long, so they need not learn that the client has disconnected.

@@ -127,10 +127,10 @@ async function lockUnused(disk: Disk, build: Build): Promise<DirectoryLock> {
 }
 
 async function refuseUsed(disk: Disk, { dataDir, walDir, allowsOtherFiles }: NewDirectory): Promise<void> {
-  const { member, lock, restoreMarker } = memberPaths({ dataDir, walDir });
+  const { member, lock, restoreMarker, fixtures } = memberPaths({ dataDir, walDir });
   const isExpected = (path: string) =>
     allowsOtherFiles === true ||
-    [member, lock, restoreMarker].includes(path) ||
+    [member, lock, restoreMarker, fixtures].includes(path) ||
     (walDir !== undefined && normalized(path) === normalized(walDir));
 
   const used =
