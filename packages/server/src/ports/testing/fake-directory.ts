@@ -29,6 +29,11 @@ export class FakeDirectory {
     return this.#current.get(name);
   }
 
+  /** The names that are certain to survive a power cut. */
+  get durable(): ReadonlyMap<string, FakeNode> {
+    return this.#durable;
+  }
+
   names(): string[] {
     return [...this.#current.keys()].sort();
   }

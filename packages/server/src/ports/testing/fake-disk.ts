@@ -21,7 +21,7 @@ import {
 } from "../index.ts";
 import type { DiskFault, DiskOperation } from "./disk-operation.ts";
 import { FakeDirectory, type FakeNode } from "./fake-directory.ts";
-import { FakeFile, type Survival, survivals } from "./fake-file.ts";
+import { FakeFile, type Survival, sectorBytes, survivals } from "./fake-file.ts";
 import { FakeOpenFile } from "./fake-open-file.ts";
 
 /** Options of a fake disk. Without hooks, operations never fail and take no time. */
@@ -33,6 +33,8 @@ export interface FakeDiskOptions {
   readonly fault?: (operation: DiskOperation) => DiskFault | undefined;
   /** Maximum total size of all files in bytes. Growing a file beyond this total fails with ENOSPC. */
   readonly capacityBytes?: number;
+  /** Whether a failing write stores whole sectors only, as one to Linux's page cache does. By default it ends at any byte. */
+  readonly tearsAtSectors?: boolean;
   /** Whether to record operations in the trace, which long simulations do not need. Default true. */
   readonly traced?: boolean;
 }
@@ -108,6 +110,13 @@ export class FakeDisk implements Disk {
   /** Returns a file's current contents, including unsynced writes; not traced. */
   contents(path: string): Uint8Array {
     return this.#file(path, "read").toBytes();
+  }
+
+  /** Returns the entries of a directory that are certain to survive a power cut, if the directory itself is. */
+  durableEntries(path: string): ReadonlyMap<string, FakeNode> | undefined {
+    let node: FakeNode | undefined = this.#root;
+    for (const part of parts(path)) node = node?.kind === "directory" ? node.durable.get(part) : undefined;
+    return node?.kind === "directory" ? node.durable : undefined;
   }
 
   /** Creates a file that is already durable, and any missing parent directories. The operation is not traced. */
@@ -238,9 +247,10 @@ export class FakeDisk implements Disk {
     if (usedBytes(this.#root) + byBytes > capacityBytes) throw failure("noSpace", "write", path);
   }
 
-  /** Returns a random number from 0 to `bytes`: the number of bytes that a failing write stores. */
-  tornLength(bytes: number): number {
-    return this.#options.random.below(bytes + 1);
+  /** Returns a random number from 0 to `bytes`: the number of bytes that a failing write at `position` stores. */
+  tornLength(bytes: number, position: number): number {
+    const length = this.#options.random.below(bytes + 1);
+    return this.#options.tearsAtSectors === true ? Math.max(0, length - ((position + length) % sectorBytes)) : length;
   }
 
   #turnOff(): void {

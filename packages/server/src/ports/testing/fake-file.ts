@@ -53,6 +53,11 @@ export class FakeFile {
     return this.#current.read(into, position);
   }
 
+  /** Like `read`, but reads only what is certain to survive a power cut. */
+  readDurable(into: Uint8Array, position: number): number {
+    return this.#durable.read(into, position);
+  }
+
   toBytes(): Uint8Array {
     return this.#current.toBytes();
   }

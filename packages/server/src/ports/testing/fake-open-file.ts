@@ -16,7 +16,7 @@ export interface OpenFileDisk {
   start(operation: DiskOperation, end: (fault: DiskFault | undefined) => void): void;
   begin(operation: DiskOperation): DiskFault | undefined;
   reserve(byBytes: number, path: string): void;
-  tornLength(bytes: number): number;
+  tornLength(bytes: number, position: number): number;
 }
 
 /** Implements `DiskFile` on a file of a fake disk. */
@@ -127,7 +127,7 @@ export class FakeOpenFile implements DiskFile {
       return;
     }
     if (fault === "skip") return;
-    this.#file.write(bytes.subarray(0, this.#disk.tornLength(bytes.byteLength)), position);
+    this.#file.write(bytes.subarray(0, this.#disk.tornLength(bytes.byteLength, position)), position);
     throw new DiskError(fault, { operation: "write", path: this.path });
   }
 

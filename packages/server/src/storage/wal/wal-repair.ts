@@ -49,11 +49,9 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
     log.warn("repaired a torn record at the end of the WAL", { path: file.path, offset: end.offset });
   }
   // Rewrite everything after the sync mark, so that it reaches the disk. After a failed fsync, Linux keeps the pages readable but
-  // marks them clean, so another fsync alone would not write them.
-  if (synced !== undefined) {
-    const from = synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
-    await copy(file, file, { from, to: end.offset });
-  }
+  // marks them clean, so another fsync alone would not write them. Without a mark, that may be any part of the segment.
+  const from = synced === undefined || synced.segment.sequence < tail.name.sequence ? 0 : synced.offset;
+  await copy(file, file, { from, to: end.offset });
   const wantedBytes = Math.min(end.offset + firstRoomBytes, segmentSizeBytes);
   let sizeBytes = await file.sizeBytes();
   if (end.torn || sizeBytes < wantedBytes || !(await isZeroBetween(file, end.offset, sizeBytes))) {

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { DurableWal } from "./testing/index.ts";
+import { appended, createWal, entryOf, openWal, walDir, walFakes } from "./testing/wal-fixture.ts";
+
+for (const hasMark of [true, false]) {
+  test(`entries whose fsync failed are durable after a restart, ${hasMark ? "with" : "without"} a sync mark`, async () => {
+    let isFailing = false;
+    const fakes = walFakes(() => ({ fault: ({ kind }) => (isFailing && kind === "datasync" ? "EIO" : undefined) }));
+    const wal = await createWal(fakes);
+    if (hasMark) await appended(wal, { entries: [], hardState: { term: 1, vote: 0n, commit: 0 } });
+    await fakes.disk.syncDirectory(walDir);
+
+    isFailing = true;
+    await assert.rejects(appended(wal, { entries: [entryOf(1)] }), /EIO/);
+    isFailing = false;
+    assert.equal(new DurableWal(fakes.disk, walDir).read().last.index, 0);
+
+    const disk = fakes.disk.killProcess();
+    assert.equal((await disk.stat(`${walDir}/synced.tmp`)) !== undefined, hasMark);
+    const reopened = await openWal({ ...fakes, disk });
+    await appended(reopened.wal, { entries: [entryOf(2)] });
+    assert.equal(new DurableWal(disk, walDir).read().last.index, 2);
+
+    const { entries } = await openWal({ ...fakes, disk: disk.cutPower({ survival: "none" }) });
+    assert.deepEqual(entries, [entryOf(1), entryOf(2)]);
+  });
+}

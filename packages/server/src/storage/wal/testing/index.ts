@@ -1,0 +1,1 @@
+export { type DurableLog, DurableWal } from "./durable-wal.ts";
