@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RequestOp } from "@etcd-ts/proto";
 import type { SeededRandom } from "../harness/index.ts";
-import { type CallSpec, createPlan, requestOf, type Step } from "../sim/index.ts";
+import { type CallSpec, createPlan, requestOf, type Step, type UnrecordedSpec } from "../sim/index.ts";
 import { forgetEtcdsMistake, withoutEtcdsMistakes } from "./etcd-mistakes.ts";
 import { bystanderPrefix, type Recorder, type Seat } from "./recorder.ts";
 
@@ -75,7 +75,7 @@ function spareBystander({ requestDeleteRange, requestTxn }: Partial<RequestOp>):
   if (requestTxn !== undefined) [...requestTxn.success, ...requestTxn.failure].forEach(spareBystander);
 }
 
-type Spec = Exclude<CallSpec, { kind: "defragment" }>;
+type Spec = Exclude<CallSpec, UnrecordedSpec>;
 
 /** Yields the requests of a generated schedule, without HashKV calls and with few compactions. */
 function* specsOf(seed: number): Iterator<{ spec: Spec; step: number }> {

@@ -24,11 +24,12 @@ import { bytesOf } from "./build-request.ts";
 import { Bystander, bystanderTtl, bystanderUser, watchedRange } from "./bystander.ts";
 import { Excuses } from "./excuses.ts";
 import { forwarding, withFiles } from "./forwarding.ts";
+import { ClusterInvariants } from "./invariants/cluster-invariants.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
+import { memberOptions } from "./member-options.ts";
 import { isUnavailable } from "./model/outcome.ts";
 import { Network } from "./network.ts";
 import type { ProcessClock } from "./process-clock.ts";
-import { memberOptions } from "./simulate.ts";
 import { type Mutation, SimulatedHost } from "./simulated-host.ts";
 import { leavesQuorum, waitsForWitness, witnessPartition } from "./witness-partition.ts";
 import { witnessHosts } from "./witness-plan.ts";
@@ -125,6 +126,8 @@ class BystanderSimulation {
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed }) : undefined;
     const journal = seed % 5 === 0 && plan.witness !== true ? new JournalSimulation({ ...around, seed }) : undefined;
     journal?.heal();
+    const observed = { ...around, network: this.#network, witness: this.#witness, isOnJournal: journal !== undefined };
+    const invariants = new ClusterInvariants(observed);
     this.#hosts = Array.from({ length: cluster.bootstrapMembers }, (_, index) => {
       const own: Mutation = {
         ...mutation,
@@ -138,6 +141,7 @@ class BystanderSimulation {
         options: { ...memberOptions(cluster, index), walTuning: { segmentSizeBytes: 256 * 1024 } },
         v2Dialect: "3.4",
         mutation: this.#witness?.connecting(index, own) ?? own,
+        observers: [invariants.observerOf(index)],
         journal,
         onServing() {},
         onEnd() {},

@@ -2,12 +2,13 @@
  * The simulated clients: they send a schedule's requests to the current process of a host, and record the responses. If
  * the process dies first, the request has no response, and may or may not have taken effect.
  */
-import { type MethodInfo, type ResponseHeader, services } from "@etcd-ts/proto";
+import { CompareResult, CompareTarget, type MethodInfo, type ResponseHeader, services } from "@etcd-ts/proto";
+import { txnOf } from "./build-request.ts";
 import type { AnyCall, History } from "./history.ts";
 import type { Answer } from "./local-calls.ts";
 import { methods, type Request, requestOf } from "./request-of.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
-import type { CallSpec } from "./step.ts";
+import type { CallSpec, TxnSpec, UnrecordedSpec } from "./step.ts";
 import type { World } from "./world.ts";
 
 /** The host that a request is sent to, its index, and the number of the schedule step that sends the request. */
@@ -17,7 +18,7 @@ export interface Target {
   readonly step: number;
 }
 
-/** Sends the v3 requests of a schedule's steps, and records all of them except Defragment. */
+/** Sends the v3 requests of a schedule's steps, and records those that can change or read keys and leases. */
 export class Clients {
   readonly #world: World;
   readonly #history: History;
@@ -25,6 +26,8 @@ export class Clients {
   latest = 1;
   /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
   observed = 1;
+  /** Called when a request has been sent, and again when its response has arrived. */
+  onCall: (call: AnyCall) => void = () => {};
 
   constructor(world: World, history: History) {
     this.#world = world;
@@ -41,11 +44,9 @@ export class Clients {
   send(spec: CallSpec, target: Target): void {
     const { life } = target.host;
     if (life?.serving !== true) return;
-    if (spec.kind === "defragment") {
-      life.clock.enter(() => life.calls.call(services.Maintenance.Defragment, {}, () => {}));
-      return;
-    }
-    this.#call(requestOf(spec, this), { ...target, life });
+
+    if (spec.kind === "defragment" || spec.kind === "ballast") life.clock.enter(() => sendUnrecorded(life, spec));
+    else this.#call(requestOf(spec, this), { ...target, life });
   }
 
   #call({ kind, request }: Request, target: Target & { life: Life }): void {
@@ -64,6 +65,7 @@ export class Clients {
       error: undefined,
     } as unknown as AnyCall;
     this.#history.calls.push(call);
+    this.onCall(call);
     const done = (response: Answer<AnyCall["response"]>) => this.#done(call, life, response);
     life.clock.enter(() => start(life, { kind, request } as Request, done));
   }
@@ -76,8 +78,30 @@ export class Clients {
     else {
       call.response = response.response as never;
       this.latest = Math.max(this.latest, headerOf(call)?.revision ?? 0);
+      this.onCall(call);
     }
   }
+}
+
+function sendUnrecorded({ calls }: Life, spec: UnrecordedSpec): void {
+  if (spec.kind === "defragment") return calls.call(services.Maintenance.Defragment, {}, () => {});
+
+  const key = "never written";
+  const compare = {
+    key,
+    end: "",
+    target: CompareTarget.VALUE,
+    result: CompareResult.EQUAL,
+    number: 0,
+    value: " ".repeat(spec.bytes),
+  };
+  const txn: TxnSpec = {
+    kind: "txn",
+    compare: [compare],
+    success: [{ kind: "delete", key, end: "", prevKv: false }],
+    failure: [],
+  };
+  calls.call(services.KV.Txn, txnOf(txn, 1), () => {});
 }
 
 function start(life: Life, { kind, request }: Request, done: (response: Answer<AnyCall["response"]>) => void): void {

@@ -1,7 +1,9 @@
 /** Generates a schedule from a seed: bursts of requests from many clients on a handful of keys, and faults between them. */
 import { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import { SeededRandom } from "@etcd-ts/server/testing";
+import { drawAims } from "./aim-plan.ts";
 import { drawAuth } from "./auth-plan.ts";
+import { drawTuning } from "./member-options.ts";
 import type {
   CallSpec,
   CompareSpec,
@@ -23,13 +25,13 @@ const keys = ["a", "a/", "a/1", "a/2", "b", "b/x", "c", "d", "e"];
 const leaseTtls = [1, 2, 2, 3, 5, 8, 60];
 /** The possible mean times between requests. Each schedule picks one, so some schedules are busy, and in others requests rarely overlap. */
 const meanGapsMs = [50, 100, 200, 400];
-const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 3, 5, 7];
+const clusterSizes = [1, 1, 3, 3, 3, 3, 3, 2, 5, 7, 1, 2, 3, 3, 3, 3, 3, 4, 5, 5];
 
 /** The settings of a plan. `journal` and `witness` are off by default. */
 export interface PlanOptions {
   readonly seed: number;
   readonly seconds: number;
-  /** The number of hosts. If 0 or omitted, the seed selects 1, 3, 5 or 7. */
+  /** The number of hosts. If 0 or omitted, the seed selects one to seven. */
   readonly hosts?: number;
   /** Whether the log is replicated through a journal in a database instead of Raft. */
   readonly journal?: boolean;
@@ -81,9 +83,11 @@ export function createPlan({ seed, seconds, hosts: wanted = 0, journal = false, 
   const auth = ending.forcedStart === undefined && !isLean ? drawAuth({ seed, durationMs }) : [];
   for (const [at, { atMs, what }] of auth.entries()) add(atMs, what, at % hosts);
   if (witness) for (const { atMs, what, host } of drawWitness({ seed, hosts, durationMs })) add(atMs, what, host);
+  for (const { atMs, what, host } of drawAims({ seed, hosts, durationMs })) add(atMs, what, host);
   steps.sort((a, b) => a.atMs - b.atMs);
   const v2Dialect = seed % 3 === 0 ? "2.3" : "3.4";
-  const plan = { seed, hosts, bootstrapMembers, durationMs, snapshotCount, v2Dialect, ...ending, steps } as const;
+  const settings = { snapshotCount, v2Dialect, ...drawTuning(seed), ...ending } as const;
+  const plan = { seed, hosts, bootstrapMembers, durationMs, ...settings, steps };
   if (witness) return { ...plan, witness, endsEarly: isLean };
   return journal ? { ...plan, journal, bootstrapMembers: hosts, forcedStart: undefined } : plan;
 }

@@ -16,9 +16,21 @@ import {
 export interface DriveUser {
   readonly clock: Clock;
   /** Called when a disk operation of the process fails. */
-  onTrouble(): void;
+  onTrouble(code: "ENOSPC" | "EIO"): void;
+  /** Called as a disk operation of the process begins. */
+  onOperation?(operation: DiskOperation): void;
 }
 
+/** The operations that reach the device, and so can fail with EIO. */
+const failingKinds: ReadonlySet<DiskOperation["kind"]> = new Set([
+  "write",
+  "datasync",
+  "sync",
+  "syncdir",
+  "rename",
+  "truncate",
+  "preallocate",
+]);
 const damagedDirectories = ["/data/member/wal", "/data/member/snap"];
 
 /** The simulated storage of one host: its file system and its backend store. */
@@ -31,6 +43,8 @@ export class Drives {
   #backend: MemoryBackend | undefined;
   #slowMs = 0;
   #full = false;
+  /** The number of disk operations up to and including the one that fails with EIO; 0 if none is to fail. */
+  #failingIn = 0;
 
   constructor(random: SeededRandom) {
     this.#random = random;
@@ -52,11 +66,13 @@ export class Drives {
     this.#disk = this.#disk.killProcess({
       random: this.#random,
       clock: user.clock,
+      tearsAtSectors: true,
       delayMs: (operation) => this.#delayMs(operation),
       fault: (operation) => {
-        if (!this.#full || !grows(operation)) return undefined;
-        user.onTrouble();
-        return "ENOSPC";
+        user.onOperation?.(operation);
+        const code = this.#faultOf(operation);
+        if (code !== undefined) user.onTrouble(code);
+        return code;
       },
     });
     return this.#disk;
@@ -106,6 +122,11 @@ export class Drives {
     this.#disk.cutPowerAt(this.#disk.operationCount + operations);
   }
 
+  /** Makes one disk operation fail with EIO, `operations` from now. A failed fsync loses what it should have synced. */
+  failAfter(operations: number): void {
+    this.#failingIn = operations;
+  }
+
   /** Adds a delay of up to `delayMs` to every later operation. */
   slowDown(delayMs: number): void {
     this.#slowMs = delayMs;
@@ -116,11 +137,17 @@ export class Drives {
     this.#full = isFull;
   }
 
-  /** Clears the slow-disk and full-disk faults, and cancels a scheduled power cut. */
+  /** Clears the slow-disk and full-disk faults, and cancels a scheduled power cut or I/O error. */
   heal(): void {
     this.#slowMs = 0;
     this.#full = false;
+    this.#failingIn = 0;
     this.#disk.cutPowerAt(Number.POSITIVE_INFINITY);
+  }
+
+  #faultOf(operation: DiskOperation): "ENOSPC" | "EIO" | undefined {
+    if (this.#failingIn > 0 && failingKinds.has(operation.kind) && --this.#failingIn === 0) return "EIO";
+    return this.#full && grows(operation) ? "ENOSPC" : undefined;
   }
 
   #delayMs({ kind }: Pick<DiskOperation, "kind">): number {
@@ -133,7 +160,7 @@ export class Drives {
     return new Promise((resolve, reject) => {
       clock.setTimer(0.5 + this.#delayMs({ kind: "sync" }) * 4, () => {
         if (!this.#full) return resolve();
-        onTrouble();
+        onTrouble("ENOSPC");
         reject(new DiskError("ENOSPC", { operation: "commit", path: "/data/member/store" }));
       });
     });

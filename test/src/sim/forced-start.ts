@@ -8,7 +8,7 @@
 import type { Clients } from "./clients.ts";
 import { forgetRevisions } from "./forget-revisions.ts";
 import type { History } from "./history.ts";
-import type { Network } from "./network.ts";
+import { linksOf, type Network } from "./network.ts";
 import type { SimulatedHost } from "./simulated-host.ts";
 import type { CallSpec, ForcedStartPlan, PutSpec } from "./step.ts";
 import type { V2Simulation } from "./v2-simulation.ts";
@@ -54,7 +54,7 @@ export class ForcedStart {
     const { survivor, how, cutMs, lastMs } = this.#plan;
     await this.load(writesBefore);
     if (cutMs > 0) {
-      network.cut(this.#links(), 10 * cutMs);
+      network.cut(linksOf(survivor, { hosts: hosts.length, direction: "both" }), 10 * cutMs);
       await this.load(Math.floor(cutMs / writeEveryMs));
     }
     for (let i = 0; i < lastWrites; i++) this.#write(i % hosts.length);
@@ -103,15 +103,6 @@ export class ForcedStart {
     if (await holds(() => call.response !== undefined)) return call.response!.header!.revision;
     complain("the only host that is left does not answer after a forced start");
     return undefined;
-  }
-
-  #links(): [number, number][] {
-    const { survivor } = this.#plan;
-    const others = [...this.#parts.hosts.keys()].filter((index) => index !== survivor);
-    return others.flatMap((other): [number, number][] => [
-      [survivor, other],
-      [other, survivor],
-    ]);
   }
 }
 

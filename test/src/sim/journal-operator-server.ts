@@ -20,9 +20,9 @@ import {
 } from "@etcd-ts/server/testing";
 import { bugReportingLogger, describeError } from "./bugs.ts";
 import type { Excuse } from "./excuses.ts";
+import { memberOptions } from "./member-options.ts";
 import { ProcessClock } from "./process-clock.ts";
 import type { ProcessMutation } from "./process-mutation.ts";
-import { memberOptions } from "./simulate.ts";
 import type { World } from "./world.ts";
 
 const baseOptions = memberOptions({ bootstrapMembers: 1, snapshotCount: 60, tickAdvance: true, preVote: true }, 0);

@@ -6,12 +6,15 @@
  * `--journal-operator` and `--joining` run the operator models for backup, the journal and joining. `--operations` runs
  * the model that combines joining, the witness, backup, recovery and `doctor`. `--bystander` runs the schedules of
  * `bystander-simulation.ts`. `--witness` adds a witness to the bystander or the default schedules. `--witness-model` runs the
- * model check of `witness-model.ts`.
+ * model check of `witness-model.ts`. `--coverage FILE` adds the code that the schedules reach to a file, and lists what
+ * no run has reached. `--bug NAME` plants one of `source-bugs.ts`.
  */
 
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { runBackupOperatorSeeds } from "./backup-operator/run-backup-operator-seeds.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
+import { printUnreached } from "./coverage/print-unreached.ts";
+import { ReachedCode } from "./coverage/reached-code.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { Excuses } from "./excuses.ts";
 import { runJoiningSeeds } from "./joining/run-joining-seeds.ts";
@@ -21,6 +24,8 @@ import { runQuotaSeeds } from "./quota-simulation.ts";
 import { runSeeds } from "./run-seeds.ts";
 import { describeStep, shrink } from "./shrink.ts";
 import { type Report, SimulationThread } from "./simulation-thread.ts";
+import { sourceBugNamed } from "./source-bugs.ts";
+import type { SourcePatch } from "./source-patch.ts";
 import type { Plan } from "./step.ts";
 import { checkWitnessModel } from "./witness-model.ts";
 
@@ -37,6 +42,8 @@ export async function main(args: readonly string[], print: (line: string) => voi
     "seconds",
     "hosts",
     "all",
+    "coverage",
+    "bug",
     "quotas",
     "bystander",
     "journal",
@@ -61,36 +68,64 @@ export async function main(args: readonly string[], print: (line: string) => voi
   if (options["operations"] === true) return runOperationsSeeds({ seed, seeds }, print);
   if (options["joining"] === true) return runJoiningSeeds({ seed, seeds }, print);
   if (options["journal-operator"] === true) return runJournalOperatorSeeds({ seed, seeds }, print);
-  if (seeds === 1) return runOne({ seed, seconds, hosts, journal, witness }, print);
+
+  const plan = { seed, seconds, hosts, journal, witness };
+  const { bug, coverage } = options;
+  const patch = typeof bug === "string" ? sourceBugNamed(bug) : undefined;
+  if (seeds === 1 && coverage === undefined) return runOne(plan, { patch, print });
+
+  const reached = typeof coverage === "string" ? new ReachedCode(coverage) : undefined;
+  const code = await runMany(plan, { seeds, goesOn: options["all"] === true, reached, patch, print });
+  reached?.save();
+  if (reached !== undefined) printUnreached(reached, print);
+  return code;
+}
+
+interface Run {
+  readonly patch: SourcePatch | undefined;
+  readonly print: (line: string) => void;
+}
+
+interface ManyRuns extends Run {
+  readonly seeds: number;
+  /** Whether to continue after a failure. */
+  readonly goesOn: boolean;
+  readonly reached: ReachedCode | undefined;
+}
+
+async function runMany(plan: Required<PlanOptions>, run: ManyRuns): Promise<number> {
+  const { seeds, goesOn, reached, patch, print } = run;
   const begunMs = performance.now();
-  const goesOn = options["all"] === true;
   const totals = { schedules: 0, failed: 0, calls: 0, answered: 0, lives: 0, events: 0 };
   const excuses = new Excuses();
-  const failed = await runSeeds({ seed, end: seed + seeds, seconds, hosts, journal, witness }, (each, report) => {
+
+  const count = (seed: number, report: Report) => {
     totals.schedules++;
     excuses.add(report.excused);
     if (report.complaints.length > 0) {
       totals.failed++;
       if (!goesOn) return false;
-      print(`seed ${each} failed: ${report.complaints[0]!.slice(0, complaintLengthMax)}`);
+      print(`seed ${seed} failed: ${report.complaints[0]!.slice(0, complaintLengthMax)}`);
     }
     for (const name of ["calls", "answered", "lives", "events"] as const) totals[name] += report[name];
     if (totals.schedules % schedulesPerLine === 0)
       print(`${totals.schedules - totals.failed} of ${totals.schedules} schedules passed`);
     return true;
-  });
-  if (failed !== undefined) return runOne({ seed: failed, seconds, hosts, journal, witness }, print);
+  };
+  const failed = await runSeeds({ ...plan, end: plan.seed + seeds }, count, { reached, patch });
+  if (failed !== undefined) return runOne({ ...plan, seed: failed }, run);
+
   const tookSeconds = (performance.now() - begunMs) / 1000;
   print(
-    `${seeds - totals.failed} of ${seeds} schedules of ${seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
+    `${seeds - totals.failed} of ${seeds} schedules of ${plan.seconds} s passed in ${tookSeconds.toFixed(1)} s (${(seeds / tookSeconds).toFixed(1)} a second): ` +
       `${totals.calls} calls, ${totals.answered} answered, ${totals.lives} lives, ${totals.events} events`,
   );
   print(excuses.summary());
   return totals.failed === 0 ? 0 : 1;
 }
 
-async function runOne(options: PlanOptions, print: (line: string) => void): Promise<number> {
-  const thread = new SimulationThread();
+async function runOne(options: PlanOptions, { patch, print }: Run): Promise<number> {
+  const thread = new SimulationThread({ patch });
   try {
     const report = await thread.run({ plan: options, detailed: true });
     if (report.complaints.length > 0) return await fail(options, { report, thread, print });

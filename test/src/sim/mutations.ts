@@ -59,7 +59,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "writes are answered before the log is synced",
     hosts: 1,
-    seed: 19,
+    seed: 9,
     complaint: /ended by itself: WalCorruptionError/,
     ports: (ports) =>
       withFiles(ports, (file) => ({
@@ -196,14 +196,14 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "votes are forgotten",
     hosts: 3,
-    seed: 1,
+    seed: 6,
     complaint: /LogMismatchError: .* but the committed entry/,
     ports: (ports) => withNetwork(ports, votingForAll),
   },
   {
     name: "a member forgets what became of users",
     hosts: 3,
-    seed: 1,
+    seed: 2,
     complaint: /members hold other users and roles/,
     ports: (ports) => withBackend(ports, (backend) => ({ put: losingUsers(backend, ports.random) })),
   },
@@ -251,12 +251,12 @@ export const mutations: readonly PinnedMutation[] = [
     complaint: /was told index \d+, as was step/,
     v2: swapsBeforeCommit,
   },
-  { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 1, complaint: /quorum.* is the least/, v2: readsLocally },
+  { name: "a quorum read of v2 asks nobody", hosts: 3, seed: 10, complaint: /quorum.* is the least/, v2: readsLocally },
   { name: "a stream of v2 loses events", hosts: 1, seed: 1, complaint: /a stream, .* was told/, v2: losesOfStreams },
   {
     name: "a proposal is repeated without proof",
     hosts: 3,
-    seed: 12,
+    seed: 1,
     complaint: /a proposal was applied twice/,
     member: repeatWithoutProof,
   },
@@ -270,7 +270,7 @@ export const mutations: readonly PinnedMutation[] = [
   {
     name: "a proposal is appended in a later term than it was forwarded for",
     hosts: 3,
-    seed: 5,
+    seed: 16,
     complaint: /a proposal was applied twice/,
     ports: (ports) => withNetwork(ports, ignoringForwardTerms()),
   },

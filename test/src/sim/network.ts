@@ -62,6 +62,10 @@ export class Network {
   /** When links were last repaired. */
   #repairedMs = 0;
   #weather = fair;
+  /** Whether members forward plain proposals and send bbolt snapshots, as they do to Go members. */
+  usesEtcdFormats = false;
+  /** Called with each Raft message as it leaves the host with this index, whether or not it will arrive. */
+  readonly sendListeners: ((index: number, message: Message) => void)[] = [];
 
   /** `responseTimeoutMs` limits the wait for the response to a request. */
   constructor(world: World, seed: number, responseTimeoutMs = requestTimeoutMs) {
@@ -116,6 +120,7 @@ export class Network {
     const indexes = new Map<bigint, number>();
     const links = new WireLinks(identity.memberId);
     const station: Station = { index, life, identity, sinceMs, receiver: undefined, indexes, links };
+    const release = { version: identity.version, isOurs: true, extensions: extensionKinds };
     this.#stations.set(index, station);
     return {
       start: (receiver) => {
@@ -123,14 +128,14 @@ export class Network {
       },
       send: (message) => this.#send(station, indexes.get(message.to), message),
       flush: () => {},
-      takesPairs: async () => true,
+      takesPairs: async () => !this.usesEtcdFormats,
       sendSnapshot: (message, content) => void this.#sendSnapshot(station, indexes.get(message.to), message, content),
       addPeer: (id, urls) => void indexes.set(id, Network.indexOf(urls[0] ?? "")),
       removePeer: (id) => void indexes.delete(id),
       request: (id, request) => this.#ask(station, indexes.get(id), request),
       ask: (url, request) => this.#ask(station, Network.indexOf(url), request),
       activeSinceMs: (id) => this.#activeSinceMs(station, indexes.get(id)),
-      releaseOf: () => ({ version: identity.version, isOurs: true, extensions: extensionKinds, acceptsForwards: true }),
+      releaseOf: () => (this.usesEtcdFormats ? release : { ...release, acceptsForwards: true }),
       close: async () => {
         if (this.#stations.get(index) === station) this.#stations.delete(index);
       },
@@ -139,6 +144,8 @@ export class Network {
 
   #send(from: Station, to: number | undefined, message: Message): void {
     if (to === undefined || from.life.clock.dead) return;
+    for (const listener of this.sendListeners) listener(from.index, message);
+
     // Never duplicate a `MsgProp`: it has no sequence number, so it would be applied twice, as in Go etcd. Real streams do not duplicate.
     const mayRepeat = message.type !== MessageType.prop;
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
@@ -190,6 +197,8 @@ export class Network {
     message: Message,
     content: AsyncIterable<Uint8Array>,
   ): Promise<void> {
+    if (!from.life.clock.dead) for (const listener of this.sendListeners) listener(from.index, message);
+
     let isOver = false;
     const end = (ok: boolean) => {
       if (isOver) return;
@@ -277,4 +286,17 @@ function meet(target: Station, { identity, index }: Station): void {
 
 function withClusterId(response: PeerResponse, clusterId: bigint): PeerResponse {
   return { ...response, headers: { ...response.headers, "x-etcd-cluster-id": clusterId.toString(16) } };
+}
+
+/** Returns the directed links from a host to all others, from all others to it, or both. */
+export function linksOf(
+  index: number,
+  { hosts, direction }: { readonly hosts: number; readonly direction: "out" | "in" | "both" },
+): [number, number][] {
+  const links: [number, number][] = [];
+  for (let other = 0; other < hosts; other++) {
+    if (other !== index && direction !== "in") links.push([index, other]);
+    if (other !== index && direction !== "out") links.push([other, index]);
+  }
+  return links;
 }

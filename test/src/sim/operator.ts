@@ -9,9 +9,10 @@ import { Network } from "./network.ts";
 import type { SimulatedHost } from "./simulated-host.ts";
 import type { World } from "./world.ts";
 
-const { MemberAdd, MemberList, MemberPromote, MemberRemove } = services.Cluster;
+const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster;
 const answerMs = 8_000;
 const retryMs = 300;
+const unknownId = 1n;
 /** The time allowed for a corrupted host to start or fail. */
 const damageMs = 2_000;
 
@@ -76,6 +77,18 @@ export class Operator {
     world.clock.setTimer(damageMs, () => {
       this.#current = undefined;
       this.place(index, placing);
+    });
+  }
+
+  /** Sends a host a membership change without effect, which competes with the changes of the current job. */
+  changeNothing(index: number, change: "update" | "removeUnknown"): void {
+    const { life } = this.#parts.hosts[index]!;
+    const id = life?.member?.memberId;
+    if (life?.serving !== true || id === undefined) return;
+
+    life.clock.enter(() => {
+      if (change === "update") life.calls.call(MemberUpdate, { id, peerUrls: [Network.urlOf(index)] }, () => {});
+      else life.calls.call(MemberRemove, { id: unknownId }, () => {});
     });
   }
 

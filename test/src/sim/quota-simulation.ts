@@ -15,8 +15,8 @@ import { describeError, reportAssertions } from "./bugs.ts";
 import { bytesOf } from "./build-request.ts";
 import { type ExcuseCounts, Excuses } from "./excuses.ts";
 import type { Answer } from "./local-calls.ts";
+import { memberOptions } from "./member-options.ts";
 import { Network } from "./network.ts";
-import { memberOptions } from "./simulate.ts";
 import { type Mutation, SimulatedHost } from "./simulated-host.ts";
 import { World } from "./world.ts";
 

@@ -15,7 +15,7 @@ import {
 } from "@etcd-ts/proto";
 import { deleteOf, leaseId, putOf, rangeOf, txnOf } from "./build-request.ts";
 import type { CallKind, CallTypes } from "./history.ts";
-import type { CallSpec } from "./step.ts";
+import type { CallSpec, UnrecordedSpec } from "./step.ts";
 
 /** A request and its kind. */
 export type Request = { [Kind in CallKind]: { kind: Kind; request: CallTypes[Kind][0] } }[CallKind];
@@ -48,7 +48,7 @@ export interface Seen {
 }
 
 /** Builds the v3 request that a schedule step specifies. */
-export function requestOf(spec: Exclude<CallSpec, { kind: "defragment" }>, { latest, observed }: Seen): Request {
+export function requestOf(spec: Exclude<CallSpec, UnrecordedSpec>, { latest, observed }: Seen): Request {
   switch (spec.kind) {
     case "range":
       return { kind: "range", request: rangeOf(spec, latest) };

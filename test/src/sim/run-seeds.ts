@@ -1,6 +1,7 @@
 /** Runs many schedules on one thread per CPU. Each schedule runs on a single thread. */
 import { availableParallelism } from "node:os";
-import { type Job, type Report, SimulationThread } from "./simulation-thread.ts";
+import type { ReachedCode } from "./coverage/reached-code.ts";
+import { type Job, type Report, SimulationThread, type ThreadOptions } from "./simulation-thread.ts";
 
 /** A range of seeds from `seed` up to but not including `end`, and the settings that their schedules share. */
 export interface SeedRange {
@@ -16,10 +17,11 @@ export interface SeedRange {
   readonly mutation?: string;
 }
 
-/** The number of threads (default: one per CPU), and the timeout for a hung thread. */
-export interface SeedThreads {
+/** The number of threads (default: one per CPU), and their settings. */
+export interface SeedThreads extends Omit<ThreadOptions, "measuresCoverage"> {
   readonly threads?: number;
-  readonly patienceSeconds?: number;
+  /** Receives the coverage of all schedules at the end. */
+  readonly reached?: ReachedCode | undefined;
 }
 
 /**
@@ -29,7 +31,7 @@ export interface SeedThreads {
 export async function runSeeds(
   { seed: first, end, ...rest }: SeedRange,
   tell: (seed: number, report: Report) => boolean,
-  { threads = availableParallelism(), ...options }: SeedThreads = {},
+  { threads = availableParallelism(), reached, ...options }: SeedThreads = {},
 ): Promise<number | undefined> {
   let next = first;
   let refused: number | undefined;
@@ -39,8 +41,10 @@ export async function runSeeds(
       const report = await thread.run(jobOf(seed, rest));
       if (refused === undefined && !tell(seed, report)) refused = seed;
     }
+    reached?.add(await thread.coverage());
   };
-  const all = Array.from({ length: Math.min(end - first, threads) }, () => new SimulationThread(options));
+  const createThread = () => new SimulationThread({ ...options, measuresCoverage: reached !== undefined });
+  const all = Array.from({ length: Math.min(end - first, threads) }, createThread);
   try {
     await Promise.all(all.map(work));
   } finally {

@@ -4,15 +4,18 @@
  */
 
 import { services } from "@etcd-ts/proto";
-import type { Member, MemberOptions } from "@etcd-ts/server";
+import type { Member } from "@etcd-ts/server";
+import { Aims } from "./aim.ts";
 import { AuthSimulation } from "./auth-simulation.ts";
 import { describeError, reportAssertions } from "./bugs.ts";
 import { Clients } from "./clients.ts";
 import type { ExcuseCounts } from "./excuses.ts";
 import { ForcedStart, plainPut } from "./forced-start.ts";
 import type { History, WatchLog } from "./history.ts";
+import { ClusterInvariants } from "./invariants/cluster-invariants.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
-import { Network } from "./network.ts";
+import { memberOptions } from "./member-options.ts";
+import { linksOf, Network } from "./network.ts";
 import { Operator } from "./operator.ts";
 import type { Pulse } from "./pulse.ts";
 import { type Life, type Mutation, SimulatedHost } from "./simulated-host.ts";
@@ -84,6 +87,8 @@ class Simulation {
   readonly #auth: AuthSimulation;
   readonly #journal: JournalSimulation | undefined;
   readonly #witness: WitnessSimulation | undefined;
+  readonly #invariants: ClusterInvariants;
+  readonly #aims: Aims;
   readonly #watches: { client: WatchClient; host: number }[] = [];
   #lastCallMs = 0;
 
@@ -91,10 +96,16 @@ class Simulation {
     this.#plan = plan;
     this.#world = new World(pulse);
     this.#network = new Network(this.#world, plan.seed);
+    this.#network.usesEtcdFormats = plan.usesEtcdFormats;
     this.#clients = new Clients(this.#world, this.#history);
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
     this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed: plan.seed }) : undefined;
+    const observed = { ...around, network: this.#network, witness: this.#witness, isOnJournal: plan.journal === true };
+    this.#invariants = new ClusterInvariants(observed);
+    this.#clients.onCall = (call) => this.#invariants.called(call);
+    this.#aims = new Aims({ ...observed, run: (step) => this.#do(step) });
+
     this.#hosts = Array.from({ length: plan.hosts }, (_, index) => {
       return new SimulatedHost({
         world: this.#world,
@@ -104,6 +115,8 @@ class Simulation {
         options: index < plan.bootstrapMembers ? memberOptions(plan, index) : undefined,
         v2Dialect: plan.v2Dialect,
         mutation: this.#witness?.connecting(index, mutation) ?? mutation,
+        memoryLimitBytes: plan.memoryLimitBytes,
+        observers: [this.#invariants.observerOf(index), this.#aims.observerOf(index)],
         journal: this.#journal,
         onServing: (life) => this.#serving(index, life),
         onEnd: () => this.#ended(index),
@@ -148,6 +161,7 @@ class Simulation {
   }
 
   async #conclude(): Promise<void> {
+    this.#aims.heal();
     this.#network.heal();
     this.#journal?.heal();
     this.#witness?.heal();
@@ -209,6 +223,7 @@ class Simulation {
    */
   async #loseTail(journal: JournalSimulation): Promise<void> {
     for (const { client } of this.#watches.splice(0)) client.drop();
+    this.#invariants.stopCheckingLeases();
     await journal.loseTail();
   }
 
@@ -313,6 +328,10 @@ class Simulation {
         return host.crash(what.how, what.downMs);
       case "cutAfter":
         return host.cutPowerAfter(what.operations);
+      case "ioError":
+        return host.failDiskAfter(what.operations);
+      case "idleChange":
+        return this.#operator.changeNothing(index, what.change);
       case "pause":
         return host.pause(what.forMs);
       case "slowDisk":
@@ -321,6 +340,10 @@ class Simulation {
         return host.fillUp(what.forMs);
       case "partition":
         return this.#network.cut(what.links, what.forMs);
+      case "isolate":
+        return this.#network.cut(linksOf(index, { ...what, hosts: this.#hosts.length }), what.forMs);
+      case "aim":
+        return this.#aims.arm(what, step);
       case "weather":
         return this.#network.change(what.weather, what.forMs);
       case "moveLeader":
@@ -402,48 +425,4 @@ class Simulation {
 
 function logOf(step: number, { key, end, prevKv, filters }: WatchSpec): WatchLog {
   return { step, key, end, prevKv, filters, told: [] };
-}
-
-/** Returns the settings of a host's member. */
-export function memberOptions(
-  {
-    bootstrapMembers,
-    snapshotCount,
-    tickAdvance,
-    preVote,
-  }: Pick<Plan, "bootstrapMembers" | "snapshotCount" | "tickAdvance" | "preVote">,
-  index: number,
-): MemberOptions {
-  const names = Array.from({ length: bootstrapMembers }, (_, one) => `m${one}=${Network.urlOf(one)}`);
-  return {
-    name: `m${index}`,
-    dataDir: "/data",
-    walDir: undefined,
-    initialCluster: names.join(","),
-    initialClusterState: "new",
-    strictReconfigCheck: true,
-    initialClusterToken: "simulation",
-    advertisePeerUrls: [Network.urlOf(index)],
-    advertiseClientUrls: [`http://10.0.0.${index + 1}:2379`],
-    heartbeatMs: 100,
-    electionMs: 1000,
-    preVote,
-    initialElectionTickAdvance: tickAdvance,
-    snapshotCount,
-    snapshotCatchupEntries: 10,
-    maxSnapshots: 3,
-    quotaBackendBytes: undefined,
-    maxRequestBytes: 1.5 * 1024 * 1024,
-    maxTxnOps: 128,
-    maxLearners: 1,
-    watchProgressNotifyIntervalMs: 1000,
-    compactionBatchLimit: 1000,
-    applySliceKeys: 1,
-    compactionSleepMs: 2,
-    maxWals: 2,
-    autoCompaction: { mode: "off" },
-    warningApplyMs: 100,
-    walTuning: { segmentSizeBytes: 16 * 1024 },
-    version: "3.7.1",
-  };
 }

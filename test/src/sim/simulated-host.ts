@@ -14,7 +14,15 @@ import {
   startMember,
   type V2Dialect,
 } from "@etcd-ts/server";
-import { DiskError, type MemoryDisk, RecordedMetrics, SeededRandom, WalCorruptionError } from "@etcd-ts/server/testing";
+import {
+  DiskError,
+  type DiskOperation,
+  type FakeDisk,
+  type MemoryDisk,
+  RecordedMetrics,
+  SeededRandom,
+  WalCorruptionError,
+} from "@etcd-ts/server/testing";
 import { checkAtMostOnce } from "./at-most-once.ts";
 import { bugReportingLogger, describeError, isBug } from "./bugs.ts";
 import { Drives, type DriveUser } from "./drives.ts";
@@ -39,6 +47,15 @@ export interface Mutation {
   v2?(route: HttpRoute, life: Life): HttpRoute;
 }
 
+/** Watches a host's processes from outside, without changing them. */
+export interface HostObserver {
+  /** Called when a member has started. `disk` is its process's view of the disk. */
+  started?(member: Member, disk: FakeDisk): void;
+  /** Called just before the process ends, whether or not its member has started. */
+  ending?(): void;
+  diskOperation?(operation: DiskOperation): void;
+}
+
 /** Settings and dependencies of a simulated host. */
 export interface SimulatedHostParts {
   readonly world: World;
@@ -49,6 +66,9 @@ export interface SimulatedHostParts {
   readonly network: Network;
   readonly v2Dialect: V2Dialect;
   readonly mutation?: Mutation | undefined;
+  /** The value of `--memory-limit`, from which the member derives the sizes of its buffers. */
+  readonly memoryLimitBytes?: number | undefined;
+  readonly observers?: readonly HostObserver[];
   /** The journal that the member runs on, or undefined if it uses Raft. */
   readonly journal?: HostJournal | undefined;
   /** Called each time the host's process has started and begun to serve clients. */
@@ -81,8 +101,8 @@ export interface Life {
   /** The v2 API; undefined until the member has started. */
   v2: HttpRoute | undefined;
   serving: boolean;
-  /** Whether an operation has failed because the disk was full. */
-  troubled: boolean;
+  /** The errors with which disk operations of this process have failed. */
+  readonly diskErrors: Set<"ENOSPC" | "EIO">;
 }
 
 /** A stub for password hashing. Simulated users authenticate with certificates, so passwords are not needed. */
@@ -92,6 +112,7 @@ const restartMs = 250;
 const damageMs = 10;
 
 const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
+const ioError: Excuse = { name: "exit on an I/O error", errorClass: DiskError, message: /EIO/ };
 const flippedBit: Excuse = { name: "no start after a flipped bit", errorClass: WalCorruptionError };
 const failedJoins: readonly Excuse[] = [
   { name: "join without a reachable peer", errorClass: Error, message: /^cannot fetch cluster info from peer urls/ },
@@ -107,6 +128,7 @@ export class SimulatedHost {
   readonly #parts: SimulatedHostParts;
   readonly #random: SeededRandom;
   readonly #drives: Drives;
+  readonly #observers: readonly HostObserver[];
   /** The member's start options; undefined while the host is not a member. */
   #options: MemberOptions | undefined;
   /** Whether the host is a new member that has not started yet. */
@@ -125,6 +147,7 @@ export class SimulatedHost {
     this.#parts = parts;
     this.#random = new SeededRandom(parts.seed);
     this.#drives = new Drives(this.#random);
+    this.#observers = parts.observers ?? [];
     this.#options = parts.options;
   }
 
@@ -215,6 +238,11 @@ export class SimulatedHost {
     this.#drives.cutPowerAfter(operations);
   }
 
+  /** Makes one disk operation fail with EIO, `operations` from now. */
+  failDiskAfter(operations: number): void {
+    this.#drives.failAfter(operations);
+  }
+
   /** Adds up to `delayMs` to every disk operation, for `forMs`. */
   slowDown({ delayMs, forMs }: { delayMs: number; forMs: number }): void {
     this.#drives.slowDown(delayMs);
@@ -256,7 +284,7 @@ export class SimulatedHost {
       member: undefined,
       v2: undefined,
       serving: false,
-      troubled: false,
+      diskErrors: new Set(),
     };
     const disk = this.#drives.attach(this.#userOf(life));
     void disk.whenOff.then(() => this.#end(life, "power"));
@@ -264,10 +292,11 @@ export class SimulatedHost {
   }
 
   #userOf(life: Life): DriveUser {
-    const onTrouble = () => {
-      life.troubled = true;
+    const onTrouble: DriveUser["onTrouble"] = (code) => life.diskErrors.add(code);
+    const onOperation = (operation: DiskOperation) => {
+      for (const observer of this.#observers) observer.diskOperation?.(operation);
     };
-    return { clock: life.clock, onTrouble };
+    return { clock: life.clock, onTrouble, onOperation };
   }
 
   #ports(life: Life): MemberPorts {
@@ -279,6 +308,7 @@ export class SimulatedHost {
       metrics: new RecordedMetrics(),
       openBackend: () => this.#drives.openBackend(this.#userOf(life)),
       openNetwork: (self) => this.#parts.network.open(this.#parts.index, life, self),
+      memory: memoryOf(this.#parts.memoryLimitBytes),
       peerClient: this.#parts.network.clientOf(this.#parts.index, life),
     };
     // An fsync on the event loop takes time too, so the adaptive sync policy switches modes as it does on a real disk.
@@ -296,6 +326,7 @@ export class SimulatedHost {
     life.member = member;
     this.#isJoining = false;
     checkAtMostOnce(member, this.#parts.onComplaint);
+    for (const observer of this.#observers) observer.started?.(member, this.#drives.disk);
     const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
     registerV3(life.calls, { member, log: life.log, login });
     const { mutation, v2Dialect } = this.#parts;
@@ -332,7 +363,8 @@ export class SimulatedHost {
   /** Returns the errors that the faults injected so far can explain. */
   #excusesOf(life: Life): Excuse[] {
     const excuses = [...(this.#parts.journal?.excuses(life) ?? [])];
-    if (life.troubled) excuses.push(fullDisk);
+    if (life.diskErrors.has("ENOSPC")) excuses.push(fullDisk);
+    if (life.diskErrors.has("EIO")) excuses.push(ioError);
     if (this.#isJoining) excuses.push(...failedJoins);
     if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit);
     return excuses;
@@ -364,10 +396,19 @@ export class SimulatedHost {
 
   #end(life: Life, how: CrashKind): void {
     if (life.clock.dead) return;
+    for (const observer of this.#observers) observer.ending?.();
     this.#close(life);
     life.clock.kill();
     this.#drives.detach(how === "power");
     this.#life = undefined;
     this.start();
   }
+}
+
+/** Returns the memory of a process that has a limit, and is always far below it. */
+function memoryOf(limitBytes: number | undefined): MemberPorts["memory"] {
+  if (limitBytes === undefined) return undefined;
+
+  const use = { anonymousBytes: 0, mappedBytes: 0, bufferBytes: 0, heapShare: 0 };
+  return { limitBytes, measure: () => use, collect() {}, releaseMappedPages() {} };
 }

@@ -4,11 +4,14 @@
  * schedule gets a new thread.
  */
 
+import { once } from "node:events";
+import type { Profiler } from "node:inspector";
 import { setFlagsFromString } from "node:v8";
 import { Worker } from "node:worker_threads";
 import type { PlanOptions } from "./create-plan.ts";
 import type { ExcuseCounts } from "./excuses.ts";
 import { Pulse } from "./pulse.ts";
+import type { SourcePatch } from "./source-patch.ts";
 import type { Plan } from "./step.ts";
 
 /** A schedule to run, given as a seed or a plan. `mutation` names a deliberate bug to inject, from `mutations` or `endless`. */
@@ -37,6 +40,18 @@ export interface Report {
 /** Data that a worker gets when it starts. */
 export interface WorkerInput {
   readonly memory: SharedArrayBuffer;
+  readonly patch: SourcePatch | undefined;
+  readonly measuresCoverage: boolean;
+}
+
+/** The settings of a thread, which apply to all its schedules. */
+export interface ThreadOptions {
+  /** The number of seconds without an event before the thread counts as hung. */
+  readonly patienceSeconds?: number;
+  /** A deliberate bug in the code that the thread loads. */
+  readonly patch?: SourcePatch | undefined;
+  /** Whether the thread records which code its schedules reach: see `SimulationThread.coverage`. */
+  readonly measuresCoverage?: boolean;
 }
 
 /** Default number of seconds without an event before a thread counts as hung. It is long enough for an overloaded machine. */
@@ -45,12 +60,14 @@ const lookMs = 1000;
 
 /** A worker thread that runs schedules, and is terminated if it hangs. The first call of `run` starts it. */
 export class SimulationThread {
+  readonly #options: ThreadOptions;
   readonly #patienceSeconds: number;
   #worker: Worker | undefined;
   #pulse = new Pulse();
 
-  constructor({ patienceSeconds = usualPatienceSeconds }: { patienceSeconds?: number } = {}) {
-    this.#patienceSeconds = patienceSeconds;
+  constructor(options: ThreadOptions = {}) {
+    this.#options = options;
+    this.#patienceSeconds = options.patienceSeconds ?? usualPatienceSeconds;
   }
 
   /** Runs a schedule and resolves with its report. Calls must not overlap. Rejects if the worker throws or exits. */
@@ -80,6 +97,15 @@ export class SimulationThread {
     });
   }
 
+  /** Returns V8's block coverage of the schedules so far. Call it once, with `measuresCoverage`, and not during a schedule. */
+  async coverage(): Promise<Profiler.ScriptCoverage[]> {
+    if (this.#worker === undefined) return [];
+
+    this.#worker.postMessage("coverage");
+    const [scripts] = (await once(this.#worker, "message")) as [Profiler.ScriptCoverage[]];
+    return scripts;
+  }
+
   /** Terminates the thread, even if it is busy. */
   async stop(): Promise<void> {
     const worker = this.#worker;
@@ -91,7 +117,8 @@ export class SimulationThread {
     // Node 20 aborts in `NodePlatform::ForIsolate` if V8's background compiler allocates for a worker that is ending.
     if (process.versions.node.startsWith("20.")) setFlagsFromString("--no-concurrent-recompilation");
     this.#pulse = new Pulse();
-    const workerData: WorkerInput = { memory: this.#pulse.memory };
+    const { patch, measuresCoverage = false } = this.#options;
+    const workerData: WorkerInput = { memory: this.#pulse.memory, patch, measuresCoverage };
     return new Worker(new URL("./simulation-worker.js", import.meta.url), {
       workerData,
       // A large young generation makes garbage collections rarer. They then copy less, because most of a schedule's memory is garbage

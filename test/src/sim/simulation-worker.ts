@@ -1,39 +1,29 @@
 /** The worker side of a `SimulationThread`: runs each requested schedule, and reports its result. */
+import { Session } from "node:inspector/promises";
 import { parentPort, workerData } from "node:worker_threads";
-import { createPlan } from "./create-plan.ts";
-import { endless, mutations } from "./mutations.ts";
 import { Pulse } from "./pulse.ts";
-import { hashOf, runPlan, type Verdict } from "./run-plan.ts";
-import type { Job, Report, WorkerInput } from "./simulation-thread.ts";
+import type { Job, WorkerInput } from "./simulation-thread.ts";
+import { patchOnLoad } from "./source-patch.ts";
 
-const stackTraceLimit = 10;
-const pulse = new Pulse((workerData as WorkerInput).memory);
+const { memory, patch, measuresCoverage } = workerData as WorkerInput;
+const pulse = new Pulse(memory);
+const session = new Session();
 
-parentPort!.on("message", (job: Job) => {
+// Both must be in place before the server's code is loaded.
+if (patch !== undefined) patchOnLoad(patch);
+if (measuresCoverage) {
+  session.connect();
+  await session.post("Profiler.enable");
+  await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed: true });
+}
+const { runJob } = await import("./run-job.ts");
+
+parentPort!.on("message", (job: Job | "coverage") => {
   // A rejection is deliberately left unhandled: it terminates the thread, and `SimulationThread` receives the error.
-  void run(job).then((report) => parentPort!.postMessage(report));
+  const result = job === "coverage" ? takeCoverage() : runJob(job, pulse);
+  void result.then((value) => parentPort!.postMessage(value));
 });
 
-async function run({ plan, mutation: name, detailed = false }: Job): Promise<Report> {
-  // Capture stack traces only in a `detailed` job, which is for debugging. In other runs they would slow down thousands of expected
-  // errors.
-  Error.stackTraceLimit = detailed ? stackTraceLimit : 0;
-  const mutation = [...mutations, endless].find((each) => each.name === name);
-  if (name !== undefined && mutation === undefined) throw new Error(`there is no mutation by the name ${name}`);
-  const verdict = await runPlan("steps" in plan ? plan : createPlan(plan), { mutation, pulse });
-  return reportOf(verdict, detailed);
-}
-
-function reportOf({ outcome, complaints }: Verdict, detailed: boolean): Report {
-  const { calls } = outcome.history;
-  return {
-    complaints,
-    excused: outcome.excused,
-    isStuck: false,
-    hash: detailed ? hashOf(outcome) : "",
-    calls: calls.length,
-    answered: calls.filter(({ response }) => response !== undefined).length,
-    lives: outcome.lives,
-    events: outcome.events,
-  };
+async function takeCoverage(): Promise<unknown> {
+  return (await session.post("Profiler.takePreciseCoverage")).result;
 }

@@ -4,7 +4,7 @@
  * run time.
  */
 import type { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
-import type { V2Dialect } from "@etcd-ts/server";
+import type { MemberOptions, V2Dialect } from "@etcd-ts/server";
 import type { AuthSpec } from "./auth-plan.ts";
 import type { Weather } from "./network.ts";
 import type { CrashKind } from "./simulated-host.ts";
@@ -75,7 +75,10 @@ export type CallSpec =
   | { readonly kind: "revoke" | "keepAlive" | "timeToLive"; readonly lease: number }
   | { readonly kind: "leases" }
   | { readonly kind: "hashKv"; readonly back: number }
-  | { readonly kind: "defragment" };
+  | UnrecordedSpec;
+
+/** A request that changes no key, and so is not part of the history. `ballast` is a transaction with a large compare. */
+export type UnrecordedSpec = { readonly kind: "defragment" } | { readonly kind: "ballast"; readonly bytes: number };
 
 /** A watch, which resumes from its last revision after each crash. */
 export interface WatchSpec extends Span {
@@ -96,6 +99,7 @@ export interface WatchSpec extends Span {
 export type FaultSpec =
   | { readonly kind: "crash"; readonly how: CrashKind; readonly downMs: number }
   | { readonly kind: "cutAfter"; readonly operations: number }
+  | { readonly kind: "ioError"; readonly operations: number }
   | { readonly kind: "pause"; readonly forMs: number }
   | { readonly kind: "slowDisk"; readonly delayMs: number; readonly forMs: number }
   | { readonly kind: "fullDisk"; readonly forMs: number }
@@ -104,10 +108,53 @@ export type FaultSpec =
   | { readonly kind: "place"; readonly stays: boolean; readonly asLearner: boolean }
   /** Flips a bit of the host's stored data, then replaces its drives and its member, as the `place` fault does. */
   | { readonly kind: "damage"; readonly asLearner: boolean }
+  /** Proposes a membership change that changes nothing: a member's own peer URL, or the removal of an unknown member. */
+  | { readonly kind: "idleChange"; readonly change: "update" | "removeUnknown" }
   | { readonly kind: "moveLeader"; readonly to: number }
   /** Cuts the given directed links between hosts. */
   | { readonly kind: "partition"; readonly links: readonly (readonly [number, number])[]; readonly forMs: number }
+  /** Cuts the links from the host, to it, or both. */
+  | { readonly kind: "isolate"; readonly direction: "out" | "in" | "both"; readonly forMs: number }
   | { readonly kind: "weather"; readonly weather: Weather; readonly forMs: number };
+
+/** A moment at which a fault does the most harm: a member sends a certain message, or begins a certain disk operation. */
+export type Moment =
+  | "heartbeat"
+  | "campaign"
+  | "vote"
+  | "firstAppend"
+  | "transfer"
+  | "acknowledgement"
+  | "read"
+  | "changeSent"
+  | "changeApplied"
+  | "checkpointSent"
+  | "snapshotSent"
+  | "snapshotReceived"
+  | "snapshotSaved"
+  | "walWrite"
+  | "walCut"
+  | "walOpen";
+
+/** A fault or a request that strikes the host at which an aim's moment has come. */
+export interface Strike {
+  readonly what: FaultSpec | CallSpec;
+  /**
+   * The delay after the moment. Without one, the strike runs inside the member's event, so it may only change what the
+   * disk, the clock or the network does next.
+   */
+  readonly afterMs?: number;
+  /** Whether it strikes the host of the aim's step instead. */
+  readonly isElsewhere?: boolean;
+}
+
+/** A step that waits for a moment, passes over its first `skip` occurrences, and then strikes. */
+export interface AimSpec {
+  readonly kind: "aim";
+  readonly moment: Moment;
+  readonly skip: number;
+  readonly strikes: readonly Strike[];
+}
 
 /** A network fault between members and the witness, or setting or removing the witness. `lossShare` is in thousandths. */
 export type WitnessSpec =
@@ -127,7 +174,7 @@ export interface Step {
   readonly number: number;
   /** The index of the host that the step acts on. */
   readonly host: number;
-  readonly what: CallSpec | WatchSpec | FaultSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
+  readonly what: CallSpec | WatchSpec | FaultSpec | AimSpec | ProgressSpec | V2Spec | AuthSpec | WitnessSpec;
 }
 
 /** The plan for a `--force-new-cluster` restart: the surviving host, how its process ends, and how long it is partitioned first. */
@@ -148,6 +195,11 @@ export interface Plan {
   readonly bootstrapMembers: number;
   readonly durationMs: number;
   readonly snapshotCount: number;
+  /** The sizes and intervals in which the members differ from `memberOptions`. */
+  readonly tuning: Partial<MemberOptions>;
+  readonly memoryLimitBytes: number | undefined;
+  /** Whether members treat each other as Go members in two respects: they forward plain proposals, and send bbolt snapshots. */
+  readonly usesEtcdFormats: boolean;
   /** Whether members shorten the wait for their first election (`--initial-election-tick-advance`). */
   readonly tickAdvance: boolean;
   /** Whether members use pre-vote, which is off by default in 3.4. */

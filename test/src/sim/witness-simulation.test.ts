@@ -44,5 +44,8 @@ test("the checks detect two committing leaders when the witness store ignores wr
   const putAt = (host: number): Step => ({ number: host + 1, atMs: 5_000, host, what: { ...plainPut, key: "a" } });
   const steps = [cut, putAt(0), putAt(1)];
   assert.deepEqual((await runPlan({ ...plan, steps })).complaints, []);
-  assert.match((await runPlan({ ...plan, steps }, { mutation })).complaints.join(), /both committed entry/);
+  assert.match(
+    (await runPlan({ ...plan, steps }, { mutation })).complaints.join(),
+    /lacks the committed entry|was committed twice/,
+  );
 });

@@ -1,8 +1,8 @@
 /**
  * The witness of a simulated cluster: records in memory behind a network that loses and delays reads, writes and their responses.
- * A write may arrive after its sender has given up or crashed. This module also checks that no two leaders commit different
- * entries at an index.
+ * A write may arrive after its sender has given up or crashed.
  */
+import { decodeWitnessRecord } from "@etcd-ts/raft";
 import type { Member } from "@etcd-ts/server";
 import { SeededRandom } from "@etcd-ts/server/testing";
 import type { Life, Mutation, SimulatedHost } from "./simulated-host.ts";
@@ -18,7 +18,6 @@ export interface WitnessSimulationParts {
   readonly world: World;
   readonly seed: number;
   hosts(): readonly SimulatedHost[];
-  complain(text: string): void;
 }
 
 /** The witness records of one schedule, and the simulated network to them. */
@@ -26,8 +25,6 @@ export class WitnessSimulation {
   readonly #parts: WitnessSimulationParts;
   readonly #random: SeededRandom;
   readonly #records = new Map<bigint, Uint8Array>();
-  /** The term of every entry that some member has applied, by index. */
-  readonly #applied = new Map<number, number>();
   readonly #cutUntilMs: number[] = [];
   #weather = { lossShare: 0, delayMs: 0, untilMs: 0 };
 
@@ -41,15 +38,18 @@ export class WitnessSimulation {
     return this.#parts.hosts().some(({ life }) => life?.member?.cluster.witness?.role === "released");
   }
 
+  /** Returns whether a witness record lets this leader count the witness, or may have before a later term took it. */
+  supports(leader: { readonly id: bigint; readonly term: number }): boolean {
+    return [...this.#records.values()].some((payload) => {
+      const { term, writer, isHeld } = decodeWitnessRecord(payload)!;
+      return term > leader.term || (term === leader.term && writer === leader.id && isHeld);
+    });
+  }
+
   /** Extends `mutation` so that a host's member connects to this witness at each start, and configures it as `--witness-url` does. */
   connecting(index: number, mutation: Mutation | undefined): Mutation {
     const member: Mutation["member"] = (started, life) => {
       started.cluster.witness!.connect(({ id }, step) => this.#update({ index, life, id }, step));
-      // Forget the applied entries, because `--force-new-cluster` replaces entries that other members may have committed.
-      if (started.options.forceNewCluster === true) this.#applied.clear();
-      started.events.entriesApplied.subscribe((entries) => {
-        for (const entry of entries) this.#checkApplied(entry);
-      });
       this.#bootstrap(started, life);
       mutation?.member?.(started, life);
     };
@@ -70,12 +70,6 @@ export class WitnessSimulation {
   heal(): void {
     this.#cutUntilMs.length = 0;
     this.#weather.untilMs = 0;
-  }
-
-  #checkApplied({ index, term }: { index: number; term: number }): void {
-    const known = this.#applied.get(index) ?? term;
-    if (known !== term) this.#parts.complain(`the leaders of terms ${known} and ${term} both committed entry ${index}`);
-    this.#applied.set(index, term);
   }
 
   #create(): { id: bigint; url: string } {

@@ -28,6 +28,8 @@ export class World {
   #sequence = 0;
   /** The number of events (steps of the clock to a due timer), which measures a schedule's length. */
   eventCount = 0;
+  /** Called after each event, once the callbacks that it caused have run. */
+  afterEvent: () => void = () => {};
   /** The simulated second whose events are being counted: its start time, and the total number of events before it. */
   #second = { fromMs: 0, before: 0 };
 
@@ -50,6 +52,7 @@ export class World {
       this.#count(dueMs);
       this.clock.advance(Math.max(0, dueMs - this.clock.nowMs()));
       await this.settle();
+      this.afterEvent();
     }
     this.clock.advance(untilMs - this.clock.nowMs());
   }

@@ -140,6 +140,8 @@ export interface MemberOptions {
   readonly warningApplyMs: number;
   /** Overrides for WAL settings. Simulations use small segments and fsyncs that take simulated time. */
   readonly walTuning?: WalTuning;
+  /** Overrides for the limits of replication. Simulations use small ones, so that appends are split and paused. */
+  readonly raftTuning?: { readonly messageBytesMax: number; readonly inflightMessagesMax: number };
   /** Whether to bootstrap as releases before 2.0 did, without storing the members in the v2 tree. */
   readonly bootstrapsLegacy?: boolean;
   /** Whether requests that time out without a leader fail with gRPC code Unknown, as in etcd 3.4. */

@@ -1,0 +1,149 @@
+/**
+ * Checks Raft's invariants from outside the members, at every message, every applied batch and the end of every event.
+ * It relies on what members send, on their public status, and on what their disks would keep in a power cut. So a bug
+ * is reported where it happens, even if no crash follows that would show it to a client.
+ */
+import { type Entry, EntryType, type Message, Role } from "@etcd-ts/raft";
+import type { Member } from "@etcd-ts/server";
+import type { FakeDisk } from "@etcd-ts/server/testing";
+import type { Complain } from "../bugs.ts";
+import type { WitnessSupport } from "./leadership.ts";
+import { MessageChecks } from "./message-checks.ts";
+import { ObservedMember } from "./observed-member.ts";
+import { RaftHistory } from "./raft-history.ts";
+import { ReadChecks } from "./read-checks.ts";
+
+const bootstrapTerm = 1;
+
+/** The invariant checks of one history. `--force-new-cluster` begins another history, which needs a new instance. */
+export class RaftInvariants {
+  readonly #complain: Complain;
+  readonly #history: RaftHistory;
+  readonly #messages: MessageChecks;
+  readonly #reads: ReadChecks;
+  /** The running member of each host, by host index. */
+  readonly #running = new Map<number, ObservedMember>();
+  /** The voters and learners after each index at which some member ended a batch. */
+  readonly #memberships = new Map<number, string>();
+
+  constructor(witness: WitnessSupport, complain: Complain) {
+    this.#complain = complain;
+    this.#history = new RaftHistory(witness, complain);
+    this.#messages = new MessageChecks(this.#history, complain);
+    this.#reads = new ReadChecks(this.#history, complain);
+  }
+
+  /** Starts observing a member that has just started on a host. */
+  started(host: number, member: Member, disk: FakeDisk): void {
+    const observed = new ObservedMember(member, disk);
+    const previous = this.#history.members.get(observed.id);
+    if (previous !== undefined) this.#checkRestart(previous, observed);
+    this.#history.members.set(observed.id, observed);
+    this.#running.set(host, observed);
+
+    // A start can commit entries: those of a bootstrap or a forced start, and the log of an only voter.
+    const { commit, term } = observed.status;
+    this.#history.accept(commit, { term, log: observed.disk });
+
+    this.#reads.follow(observed, () => this.#observe(observed));
+    member.events.entriesApplied.subscribe((entries) => this.#applied(observed, entries));
+  }
+
+  /** Observes a host's member for the last time, before its process ends. */
+  ending(host: number): void {
+    const observed = this.#running.get(host);
+    if (observed === undefined) return;
+
+    this.#observe(observed);
+    observed.endProcess();
+    this.#running.delete(host);
+  }
+
+  /** Checks a message that a host's member is sending. */
+  sent(host: number, message: Message): void {
+    const sender = this.#running.get(host);
+    if (sender === undefined) return;
+
+    this.#observe(sender);
+    this.#messages.check(sender, message);
+    this.#reads.check(sender, message);
+  }
+
+  /** Observes all members once an event is over. */
+  afterEvent(): void {
+    for (const observed of this.#running.values()) {
+      this.#observe(observed);
+      observed.endEvent();
+    }
+  }
+
+  /** Records the elections and commits that a member's status shows. */
+  #observe(observed: ObservedMember): void {
+    const history = this.#history;
+    const before = observed.status;
+    const status = observed.member.raftStatus();
+
+    if (status.role === Role.leader) history.commitBy(history.leadershipOf(observed, status.term), status.commit);
+    // A leader can commit and be deposed within one turn.
+    else if (before.role === Role.leader && status.commit > history.commit)
+      history.commitBy(history.leadershipOf(observed, before.term), status.commit);
+
+    if (status.term < before.term || status.commit < before.commit)
+      this.#complain(`the term or the commit index of ${observed.name} has decreased`);
+    observed.status = status;
+    observed.noteVoters();
+  }
+
+  /** Checks that a restart has kept the term, the vote and the committed entries that were on the member's disk. */
+  #checkRestart(previous: ObservedMember, { disk, status, name }: ObservedMember): void {
+    const { term, vote } = previous.disk.hardState;
+    const isVoteKept = vote === 0n || status.term > term || status.vote === vote;
+    if (status.term < term || !isVoteKept) this.#complain(`${name} has forgotten its term or vote in a restart`);
+
+    const index = Math.min(previous.disk.last.index, this.#history.commit);
+    const committedTerm = this.#history.termAt(index);
+    if (previous.disk.holds(index, committedTerm) && !disk.holds(index, committedTerm))
+      this.#complain(`${name} has lost the committed entry ${index} in a restart`);
+  }
+
+  /** Checks a batch of applied entries. Their responses and watch events have left in this same turn. */
+  #applied(observed: ObservedMember, entries: readonly Entry[]): void {
+    this.#observe(observed);
+    const last = entries.at(-1);
+    if (last === undefined) return;
+
+    const { disk, name } = observed;
+    if (!disk.holds(last.index, last.term)) this.#complain(`${name} applies entry ${last.index} before it is durable`);
+    if (last.index > this.#history.commit) this.#acceptUnannounced(observed, last);
+
+    for (const entry of entries) {
+      const { index, term, type } = entry;
+      this.#history.checkContent(entry);
+      if (term !== (this.#history.termAt(index) ?? term))
+        this.#complain(`${name} applies entry ${index} of term ${term}, but another entry was committed there`);
+      if (type !== EntryType.normal && disk.hardState.commit < index)
+        this.#complain(`${name} applies the change ${index} before its commit is durable`);
+    }
+
+    // The initial members put all of the bootstrap's changes into effect at once.
+    if (last.term > bootstrapTerm) this.#checkMembership(observed, last.index);
+  }
+
+  /** Checks an entry that is applied before its leader has committed it. That is safe only if no voter can lack it. */
+  #acceptUnannounced(observed: ObservedMember, { index, term }: Entry): void {
+    const isEverywhere = (voters: readonly bigint[]) =>
+      voters.length > 0 && voters.every((id) => this.#history.isOnDisk(id, index, term));
+    if (!observed.voterSets.some(isEverywhere))
+      this.#complain(`${observed.name} applies entry ${index}, which is not committed`);
+
+    this.#history.accept(index, { term: observed.status.term, log: observed.disk });
+  }
+
+  #checkMembership({ member, name }: ObservedMember, index: number): void {
+    const { voters, learners } = member.requests.applier.confState;
+    const membership = `voters ${voters.join()} and learners ${learners.join()}`;
+    const known = this.#memberships.get(index) ?? membership;
+    if (known !== membership) this.#complain(`after entry ${index}, ${name} has ${membership}, and another ${known}`);
+    this.#memberships.set(index, known);
+  }
+}

@@ -1,0 +1,114 @@
+/**
+ * Realistic bugs in Raft and the member, each of which one invariant check must report. Few of them ever reach a client
+ * in a schedule, because that also takes a crash or a partition at the right moment.
+ */
+import type { SourcePatch } from "./source-patch.ts";
+
+/** A bug, a schedule that exposes it, and the violation that it must cause. */
+export interface SourceBug extends SourcePatch {
+  readonly name: string;
+  readonly hosts: number;
+  readonly seed: number;
+  readonly complaint: RegExp;
+}
+
+/** The bugs, by the names that `npm run suite -- sim --bug NAME` takes. */
+export const sourceBugs: readonly SourceBug[] = [
+  {
+    name: "unsynced-vote",
+    file: "server/dist/member/raft/raft-driver.js",
+    find: "state.term !== known.term || state.vote !== known.vote ||",
+    replace: "",
+    hosts: 3,
+    seed: 1,
+    complaint: /grants a vote in term \d+ before it is durable/,
+  },
+  {
+    name: "old-term-commit",
+    file: "raft/dist/log/raft-log.js",
+    find: "index <= this.committed || !this.matchesTerm(index, term)",
+    replace: "index <= this.committed",
+    hosts: 3,
+    seed: 1,
+    complaint: /by counting its replicas/,
+  },
+  {
+    name: "follower-read-without-quorum",
+    file: "raft/dist/core/reads.js",
+    find: "quorumAgreedOn(raft, new Map().set(raft.id, 1).set(from, 1)) === 1",
+    replace: "true",
+    hosts: 5,
+    seed: 1,
+    complaint: /confirms a read without a quorum/,
+  },
+  {
+    name: "leader-before-own-vote",
+    file: "raft/dist/core/candidate.js",
+    find: "!config.asyncStorageWrites || tracker.hasGranted(id)",
+    replace: "true",
+    hosts: 3,
+    seed: 4,
+    complaint: /leads before its term is durable/,
+  },
+  {
+    name: "unsynced-entries",
+    file: "server/dist/member/raft/raft-driver.js",
+    find: "message.entries.length > 0 || this.#mustSync(hardState)",
+    replace: "this.#mustSync(hardState)",
+    hosts: 3,
+    seed: 1,
+    complaint: /acknowledges entry \d+ in term \d+ before it is durable/,
+  },
+  {
+    name: "read-before-first-commit",
+    file: "raft/dist/core/reads.js",
+    find: "raft.log.matchesTerm(raft.log.committed, raft.term)",
+    replace: "true",
+    hosts: 3,
+    seed: 10,
+    complaint: /gets the read index \d+, but \d+ was committed/,
+  },
+  {
+    name: "vote-for-a-shorter-log",
+    file: "raft/dist/core/election.js",
+    find: "mayVote && raft.log.isUpToDate({ index: request.index, term: request.logTerm })",
+    replace: "mayVote",
+    hosts: 3,
+    seed: 8,
+    complaint: /a candidate whose log is behind its own/,
+  },
+  {
+    name: "heartbeat-beyond-match",
+    file: "raft/dist/core/replication.js",
+    find: "Math.min(to.match, raft.log.released)",
+    replace: "raft.log.released",
+    hosts: 3,
+    seed: 1,
+    complaint: /not on that follower's disk/,
+  },
+  {
+    name: "unsynced-change-commit",
+    file: "server/dist/member/raft/change-commits.js",
+    find: "pending.length === 0 ? undefined : pending[0].index - 1",
+    replace: "undefined",
+    hosts: 3,
+    seed: 1,
+    complaint: /applies the change \d+ before its commit is durable/,
+  },
+  {
+    name: "renewal-keeps-checkpoint",
+    file: "server/dist/member/cluster/lease-calls.js",
+    find: "if (!withdrawCheckpoint)",
+    replace: "if (true)",
+    hosts: 3,
+    seed: 5,
+    complaint: /but a renewal promised/,
+  },
+];
+
+/** Returns the bug with this name. Throws if there is none. */
+export function sourceBugNamed(name: string): SourceBug {
+  const bug = sourceBugs.find((each) => each.name === name);
+  if (bug !== undefined) return bug;
+  throw new Error(`unknown bug "${name}": use one of ${sourceBugs.map((each) => each.name).join(", ")}`);
+}
