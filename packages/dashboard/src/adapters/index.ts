@@ -1,5 +1,6 @@
 export { nowMs, oncePerFrame, repeatWhileVisible } from "./clock.ts";
 export { type HttpReply, type HttpRequest, readLines, sendRequest } from "./http.ts";
+export { inflate } from "./inflate.ts";
 export { openPlot } from "./open-plot.ts";
 export {
   copyText,

@@ -83,6 +83,34 @@ export class ChildList {
     return { gap, after, offset, rowsBefore };
   }
 
+  /** Returns the gap in which a name would lie, or undefined if that part of the list is loaded. */
+  gapWith(name: ByteString): Gap | undefined {
+    const next = this.#parts.findIndex((part) => "children" in part && nameAtEnd(part)! >= name);
+    if (next >= 0 && nameAtStart(this.#parts[next])! <= name) return undefined;
+
+    const part = this.#parts[(next < 0 ? this.#parts.length : next) - 1];
+    return part !== undefined && "keys" in part ? part : undefined;
+  }
+
+  /** Returns the page to request in order to load the name of a gap that has `rank` keys of the whole list before it. */
+  wantedPageAround(gap: Gap, rank: number): WantedPage {
+    const at = this.#parts.indexOf(gap);
+    const before = this.#parts.slice(0, at).reduce((sum, part) => sum + keysIn(part), 0);
+    const offset = Math.max(0, rank - leadRows);
+    const rowsBefore = Math.max(0, Math.round((offset - before) * (gap.rows / gap.keys)));
+    return { gap, after: nameAtEnd(this.#parts[at - 1]), offset, rowsBefore };
+  }
+
+  /** Returns a loaded child and its row in this list, excluding the contents of open folders. */
+  find(name: ByteString): { readonly child: Child; readonly row: number } | undefined {
+    const slice = this.sliceWith(name);
+    const at = slice?.children.findIndex((child) => child.name === name) ?? -1;
+    if (slice === undefined || at < 0) return undefined;
+
+    const earlier = this.#parts.slice(0, this.#parts.indexOf(slice));
+    return { child: slice.children[at]!, row: earlier.reduce((sum, part) => sum + rowsIn(part), at) };
+  }
+
   /** Inserts a loaded page into its gap. `isLast` means that no names follow it. */
   add(
     { gap, after, offset, rowsBefore }: WantedPage,

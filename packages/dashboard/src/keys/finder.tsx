@@ -4,13 +4,14 @@ import { moveTo } from "../adapters/index.ts";
 import type { ByteString } from "../lib/byte-string.ts";
 import { counted } from "../lib/format.ts";
 import { bytesOfShown, shownText } from "../lib/shown-text.ts";
-import { Choice, placeText, type RequestState, useApp } from "../ui/index.ts";
+import { Choice, Notice, placeText, type RequestState, useApp } from "../ui/index.ts";
 import type { Extent, GoToKeys, KeySpace } from "./key-space.ts";
 import type { KeyTree } from "./key-tree.ts";
 import { Refusal } from "./refusal.tsx";
 import { SearchResults } from "./search-results.tsx";
 import { ExportDialog } from "./transfer/export-dialog.tsx";
 import { ImportDialog } from "./transfer/import-dialog.tsx";
+import type { ImportReport } from "./transfer/import-plan.ts";
 import { TreeView } from "./tree-view.tsx";
 
 /** The prefix and the key that the key browser currently shows, and the callbacks that change them. */
@@ -35,6 +36,7 @@ const separators = ["/", ".", ":", ""] as const;
 export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ...others }: FinderOptions) {
   const { isReadOnly } = useApp();
   const [typed, setTyped] = useState("");
+  const [importReport, setImportReport] = useState<ImportReport>();
   const text = space.name === "v3" ? bytesOfShown(typed) : "";
   const isSearching = text !== "";
   const error = asked.error ?? tree?.error;
@@ -59,24 +61,43 @@ export function Finder({ space, prefix, chosen, asked, tree, onGo, onV2Login, ..
       )}
       {!isSearching && tree !== undefined && tree.rows === 0 && <p class="empty">No keys have this prefix.</p>}
       {!isSearching && tree !== undefined && <TreeView tree={tree} chosen={chosen} onChoose={(key) => onGo({ key })} />}
+      {importReport !== undefined && <ImportNotice report={importReport} onClose={() => setImportReport(undefined)} />}
       <footer>
         {!isSearching && asked.value?.keys !== undefined && counted(asked.value.keys, "key")}
         <span class="spring" />
-        {space.name === "v3" && !isSearching && <Transfers prefix={prefix} />}
-        {!isReadOnly && !isSearching && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
-          <button type="button" class="quiet danger" onClick={others.onRemoveAll}>
-            Delete all
-          </button>
-        )}
         <button type="button" class="quiet" onClick={others.onRefresh}>
           Refresh
         </button>
+        {space.name === "v3" && !isSearching && <Transfers prefix={prefix} onImported={setImportReport} />}
+        {!isReadOnly && !isSearching && prefix !== space.root && tree !== undefined && tree.rows > 0 && (
+          <button type="button" class="danger" onClick={others.onRemoveAll}>
+            Delete all
+          </button>
+        )}
       </footer>
     </section>
   );
 }
 
-function Transfers({ prefix }: { readonly prefix: ByteString }) {
+function ImportNotice({ report, onClose }: { readonly report: ImportReport; readonly onClose: () => void }) {
+  return (
+    <Notice state={report.isComplete ? "good" : "warn"}>
+      <p>
+        {report.text}{" "}
+        <button type="button" class="link" onClick={onClose}>
+          Dismiss
+        </button>
+      </p>
+    </Notice>
+  );
+}
+
+interface TransfersOptions {
+  readonly prefix: ByteString;
+  readonly onImported: (report: ImportReport) => void;
+}
+
+function Transfers({ prefix, onImported }: TransfersOptions) {
   const { isReadOnly } = useApp();
   const [dialog, setDialog] = useState<"export" | "import">();
   const close = () => setDialog(undefined);
@@ -92,7 +113,7 @@ function Transfers({ prefix }: { readonly prefix: ByteString }) {
         </button>
       )}
       {dialog === "export" && <ExportDialog key={prefix} prefix={prefix} onClose={close} />}
-      {dialog === "import" && <ImportDialog prefix={prefix} onClose={close} />}
+      {dialog === "import" && <ImportDialog prefix={prefix} onEnded={onImported} onClose={close} />}
     </>
   );
 }

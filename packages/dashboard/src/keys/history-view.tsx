@@ -48,8 +48,10 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
   const load = (known: readonly Entry[]) => void olderThan(space, known).then(setFound);
   useEffect(() => load([entry]), []);
   const chosen = entries[chosenAt]!;
-  const before = entries[chosenAt + 1];
-  const isKnown = before !== undefined || end === "created";
+  // The versions before a creation belong to an earlier key of this name, which was deleted.
+  const isCreation = chosen.version === 1;
+  const before = isCreation ? undefined : entries[chosenAt + 1];
+  const isKnown = before !== undefined || isCreation;
   return (
     <div class="history">
       <ol aria-label="Revisions">
@@ -77,13 +79,13 @@ export function HistoryView({ space, entry, isDeleted, onRestore }: HistoryViewO
             </button>
           </div>
         )}
-        {isKnown && <DifferenceView before={before?.value} after={chosen.value} />}
+        {isKnown && <DifferenceView name={entry.key} before={before?.value} after={chosen.value} />}
         {!isKnown && end === "compacted" && (
           <>
             <Notice state="none">
               The history before revision {formatCount(chosen.revision)} was compacted. Value at this revision:
             </Notice>
-            <DifferenceView before={undefined} after={chosen.value} />
+            <DifferenceView name={entry.key} before={undefined} after={chosen.value} />
           </>
         )}
         {!isKnown && end !== undefined && typeof end !== "string" && <Notice state="warn">{explain(end)}</Notice>}

@@ -7,7 +7,7 @@ import { shownText } from "../lib/shown-text.ts";
 import { Choice, CopyButton, Dialog, KeyText, Notice, placeText, useApp, useNow, useRequest } from "../ui/index.ts";
 import { ConflictError } from "./conflict-error.ts";
 import { HistoryView } from "./history-view.tsx";
-import type { Entry, KeySpace } from "./key-space.ts";
+import type { Deletion, Entry, KeySpace } from "./key-space.ts";
 import { KubernetesSummary, SecretGuard } from "./kubernetes-view.tsx";
 import { type Restoration, RestoreVersion } from "./restore-version.tsx";
 import { ValueEditor } from "./value-editor.tsx";
@@ -27,9 +27,12 @@ export interface KeyPaneOptions {
 /** Shows one key and lets the user change it. */
 export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
   const [part, setPart] = useState<"value" | "history" | "edit">("value");
-  const asked = useRequest(async () => ({ entry: await space.read(name) }));
+  const asked = useRequest(async () => {
+    const entry = await space.read(name);
+    return { entry, deletion: entry === undefined ? await space.lastDeletion?.(name) : undefined };
+  });
   const newest = useRequest((signal) => space.revisionOf(name, signal), { everyMs: lookMs });
-  const { entry } = asked.value ?? {};
+  const { entry, deletion } = asked.value ?? {};
   const isStale = asked.value !== undefined && newest.value !== undefined && newest.value > (entry?.revision ?? 0);
   const isGone = entry !== undefined && newest.value === 0 && newest.answeredMs > asked.answeredMs;
   useEffect(() => {
@@ -55,7 +58,9 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
         </button>
       </header>
       {asked.error !== undefined && <Notice state="warn">{explain(asked.error)}</Notice>}
-      {asked.value !== undefined && entry === undefined && <p class="empty">This key does not exist.</p>}
+      {asked.value !== undefined && entry === undefined && (
+        <MissingKey space={space} deletion={deletion} onRestored={saved} />
+      )}
       {isGone && <Notice state="warn">This key was deleted. Its last value is shown below.</Notice>}
       {entry !== undefined && (
         <>
@@ -64,7 +69,7 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
           {part !== "edit" && <Tools space={space} entry={entry} part={part} setPart={setPart} onDeleted={deleted} />}
           {part === "history" && <History space={space} entry={entry} isDeleted={isGone} onRestored={saved} />}
           {part !== "history" && (
-            <SecretGuard values={[entry.value]} onCancel={part === "edit" ? saved : undefined}>
+            <SecretGuard name={name} values={[entry.value]} onCancel={part === "edit" ? saved : undefined}>
               {part === "value" ? (
                 <ValueView name={name} value={entry.value} />
               ) : (
@@ -75,6 +80,27 @@ export function KeyPane({ space, name, onClose, onCount }: KeyPaneOptions) {
         </>
       )}
     </section>
+  );
+}
+
+interface MissingKeyOptions {
+  readonly space: KeySpace;
+  readonly deletion: Deletion | undefined;
+  readonly onRestored: () => void;
+}
+
+/** Shows a key that does not exist: its history if it was deleted since the last compaction. */
+function MissingKey({ space, deletion, onRestored }: MissingKeyOptions) {
+  if (deletion === undefined) {
+    const advice = " If it was deleted before the last compaction, only a snapshot or backup has its value.";
+    return <p class="empty">This key does not exist.{space.name === "v3" && advice}</p>;
+  }
+
+  return (
+    <>
+      <Notice state="warn">This key was deleted at revision {formatCount(deletion.revision)}.</Notice>
+      <History space={space} entry={deletion.lastVersion} isDeleted onRestored={onRestored} />
+    </>
   );
 }
 

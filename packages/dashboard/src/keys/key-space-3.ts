@@ -1,10 +1,10 @@
 /** Implements `KeySpace` for the v3 API. Names come from the member's key index; values are read and written via the JSON gateway. */
 import { nowMs } from "../adapters/index.ts";
-import { type Connection, type KeyValue, KeyValues, Leases } from "../api/index.ts";
+import { type Connection, type KeyValue, KeyValues, Leases, RequestError } from "../api/index.ts";
 import { type ByteString, prefixRange } from "../lib/byte-string.ts";
 import type { Child } from "./child-list.ts";
 import { ConflictError } from "./conflict-error.ts";
-import type { Entry, KeySpace, Lifetime } from "./key-space.ts";
+import type { Deletion, Entry, KeySpace, Lifetime } from "./key-space.ts";
 import type { LoadChildren } from "./key-tree.ts";
 
 /** The number of keys deleted per request. A much larger delete would delay other clients. */
@@ -46,12 +46,9 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
       const { found } = await keyValues.range({ key, form: "keys" }, { signal });
       return found[0]?.modRevision ?? 0;
     },
-    before: async ({ key, revision }) => {
-      const [found] = (await keyValues.range({ key, revision: revision - 1 })).found;
-      return (
-        found && { ...found, revision: found.modRevision, createdRevision: found.createRevision, expiresMs: undefined }
-      );
-    },
+    ...historyFrom(connection),
+    countBefore: async (prefix, key) =>
+      (await keyValues.range({ key: prefixRange(prefix).key, rangeEnd: key, form: "count" })).count,
     write: async ({ key, value, seen, lifetime }) => {
       const lease = await leaseFor(lifetime === "keep" && seen?.lease === undefined ? "always" : lifetime);
       const result = await keyValues.put({ key, value, seenRevision: seen?.revision ?? 0, lease });
@@ -75,6 +72,37 @@ export function keySpace3(connection: Connection, separator: string): KeySpace {
         key = next;
       }
     },
+  };
+}
+
+/** Reads earlier versions of a key. The member finds a deletion in its key index, so the cost does not depend on other keys. */
+function historyFrom(connection: Connection): Required<Pick<KeySpace, "before" | "lastDeletion">> {
+  const keyValues = new KeyValues(connection);
+
+  const versionAt = async (key: ByteString, revision: number): Promise<Entry | undefined> => {
+    const [found] = (await keyValues.range({ key, revision })).found;
+    return (
+      found && { ...found, revision: found.modRevision, createdRevision: found.createRevision, expiresMs: undefined }
+    );
+  };
+
+  const deletionUpTo = async (key: ByteString, newest: number): Promise<Deletion | undefined> => {
+    const query = new URLSearchParams({ key: btoa(key), revision: String(newest) });
+    const { revision } = await connection.ask<{ readonly revision: number | null }>(`api/deletion?${query}`);
+    if (revision === null) return undefined;
+
+    const lastVersion = await versionAt(key, revision - 1);
+    return lastVersion && { revision, lastVersion };
+  };
+
+  return {
+    before: async ({ key, revision }) =>
+      (await versionAt(key, revision - 1)) ?? (await deletionUpTo(key, revision - 1))?.lastVersion,
+    lastDeletion: (key) =>
+      deletionUpTo(key, Number.MAX_SAFE_INTEGER).catch((error: unknown) => {
+        if (error instanceof RequestError && error.failure === "compacted") return undefined;
+        throw error;
+      }),
   };
 }
 

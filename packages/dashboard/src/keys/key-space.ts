@@ -1,6 +1,6 @@
 /** A common interface for the v2 and v3 key spaces, so that one view serves both. */
 import type { ByteString } from "../lib/byte-string.ts";
-import type { LoadChildren } from "./key-tree.ts";
+import type { CountBefore, LoadChildren } from "./key-tree.ts";
 
 /** A key and its value as they were read. A later write is conditional on `revision`. */
 export interface Entry {
@@ -39,6 +39,12 @@ export interface Extent {
   readonly revision: number;
 }
 
+/** The deletion of a key: its revision, and the version that it removed. */
+export interface Deletion {
+  readonly revision: number;
+  readonly lastVersion: Entry;
+}
+
 /** Reads and changes the keys of either the v2 or the v3 API. */
 export interface KeySpace {
   readonly name: "v3" | "v2";
@@ -53,8 +59,12 @@ export interface KeySpace {
   read(key: ByteString): Promise<Entry | undefined>;
   /** Returns the revision of a key's last change, or 0 if the key does not exist. */
   revisionOf(key: ByteString, signal: AbortSignal): Promise<number>;
-  /** Returns the version of the key that precedes `entry`, or undefined if there is none. v2 has no history, and omits this method. */
+  /** Returns the version of the key that precedes `entry`, also across a deletion. v2 has no history, and omits this method. */
   readonly before?: (entry: Entry) => Promise<Entry | undefined>;
+  /** Returns the key's last deletion, or undefined if the history has none. v2 omits this method. */
+  readonly lastDeletion?: (key: ByteString) => Promise<Deletion | undefined>;
+  /** Counts the keys below a prefix that sort before `key`. v2 lists a folder whole, and omits this method. */
+  readonly countBefore?: CountBefore;
   /** Writes a key, unless it has changed since it was read as `writing.seen`. */
   write(writing: Writing): Promise<Outcome>;
   /** Deletes a key, unless it has changed since it was read as `seen`. */

@@ -232,3 +232,29 @@ test("after refresh(), a KeyTree with a single row shows a key that another clie
   await tree.refresh();
   assert.equal(tree.rows, 2);
 });
+
+test("reveal() opens the tree at any key with a few requests, and rowOf() returns that key's row", async () => {
+  const numbered = (count: number, name: (at: string) => string) =>
+    Array.from({ length: count }, (_, at) => name(String(at).padStart(4, "0")));
+  const keys = [...numbered(900, (at) => `a/${at}/x`), "b/", ...numbered(2_000, (at) => `b/${at}`), "c"];
+  const countBefore = async (prefix: string, end: string) => keys.filter((key) => key >= prefix && key < end).length;
+
+  const property = fc.asyncProperty(fc.array(fc.constantFrom(...keys), { maxLength: 4 }), async (chosen) => {
+    const { load, asked } = memberWith(keys);
+    const tree = new KeyTree({ prefix: "", keys: keys.length, separator: "/" }, { load, countBefore, onChange() {} });
+
+    for (const key of chosen) {
+      const askedBefore = asked();
+      await tree.reveal(key);
+      assert.ok(asked() - askedBefore <= 4);
+
+      const row = tree.rowOf(key) ?? assert.fail(`${key} has no row`);
+      const [found] = tree.look(row, row + 1);
+      assert.equal(`${found?.prefix}${found?.child?.name}`, key);
+    }
+
+    await tree.reveal("b/1000-missing");
+    assert.equal(tree.rowOf("b/1000-missing"), undefined);
+  });
+  await fc.assert(property, { numRuns: 30, examples: [[["b/", "c", "b/1999", "a/0899/x"]]] });
+});

@@ -3,12 +3,14 @@
  * million keys costs no more than a folder with ten. A folder loads its names when its rows become visible.
  */
 import type { ByteString } from "../lib/byte-string.ts";
-import { type Child, ChildList, type Gap, type Slice, sliceLength } from "./child-list.ts";
+import { type Child, ChildList, type Gap, type Slice, sliceLength, type WantedPage } from "./child-list.ts";
 
 /** The number of rows scanned per step when searching for a row's parent folder. */
 const parentStep = 1_000;
 /** The maximum number of names that a member returns per request. */
 const limitMax = 1_000;
+/** Maximum number of pages loaded to find one name. Two suffice, unless scrolling loads the same gap at the same time. */
+const searchPagesMax = 6;
 
 /** A query for one page of the child names below a prefix. */
 export interface ChildrenQuery {
@@ -22,6 +24,9 @@ export interface ChildrenQuery {
 
 /** A function that loads a sorted page of the child names below a prefix. `isLast` is true if no more names follow. */
 export type LoadChildren = (query: ChildrenQuery) => Promise<Slice & { readonly isLast: boolean }>;
+
+/** A function that counts the keys below a prefix that sort before `key`. */
+export type CountBefore = (prefix: ByteString, key: ByteString) => Promise<number>;
 
 /** One row of the tree: a name, or a placeholder for one that is not loaded yet. */
 export interface TreeRow {
@@ -78,6 +83,8 @@ export interface TreeOptions {
 /** The dependencies of a `KeyTree`: the function that loads names, and the callback that redraws the tree. */
 export interface TreeParts {
   readonly load: LoadChildren;
+  /** Lets `reveal` jump to a name in a long folder. */
+  readonly countBefore?: CountBefore | undefined;
   /** Called when rows have changed. */
   readonly onChange: () => void;
 }
@@ -85,6 +92,7 @@ export interface TreeParts {
 /** The folder tree of the keys below a prefix, loaded as rows become visible. */
 export class KeyTree {
   readonly #load: LoadChildren;
+  readonly #countBefore: CountBefore | undefined;
   readonly #onChange: () => void;
   readonly #root: Folder;
   readonly #separator: string;
@@ -97,6 +105,7 @@ export class KeyTree {
     this.#wanted = new Set(open);
     this.#separator = separator;
     this.#load = parts.load;
+    this.#countBefore = parts.countBefore;
     this.#onChange = parts.onChange;
     this.#root = folderOf(prefix, { depth: 0, keys });
   }
@@ -154,17 +163,67 @@ export class KeyTree {
 
   /** Updates the rows and key counts, without a reload, after this page has created (1) or deleted (-1) a key. */
   count(key: ByteString, change: 1 | -1): void {
-    const separator = this.#separator;
     let folder: Folder | undefined = this.#root;
     while (folder !== undefined && key.startsWith(folder.prefix)) {
-      const length: number = folder.prefix.length;
-      const end: number = separator === "" ? -1 : key.indexOf(separator, length);
-      const isFolder: boolean = end >= 0;
-      const name: ByteString = key.slice(length, isFolder ? end + separator.length : undefined);
+      const { name, isFolder }: Pick<Child, "name" | "isFolder"> = this.#nameIn(folder, key);
       folder.list.count({ name, isFolder }, change);
       folder = isFolder ? folder.open.get(name) : undefined;
     }
     this.#onChange();
+  }
+
+  /** Opens the folders on the way to a key, as far as they exist, and loads only the names around that way. */
+  async reveal(key: ByteString): Promise<void> {
+    let folder: Folder | undefined = this.#root;
+    while (folder !== undefined && key.startsWith(folder.prefix)) {
+      const name: ByteString = this.#nameIn(folder, key).name;
+      await this.#loadAround(folder, name);
+
+      const child = folder.list.find(name)?.child;
+      if (child?.isFolder) openIn(folder, child);
+      this.#onChange();
+      folder = folder.open.get(name);
+    }
+  }
+
+  /** Returns the row of a key, or undefined if the key is not loaded or its folder is closed. */
+  rowOf(key: ByteString): number | undefined {
+    let row = 0;
+    let folder: Folder | undefined = this.#root;
+    while (folder !== undefined && key.startsWith(folder.prefix)) {
+      const name: ByteString = this.#nameIn(folder, key).name;
+      const found = folder.list.find(name);
+      if (found === undefined) return undefined;
+
+      row += found.row;
+      for (const [other, opened] of folder.open) if (other < name) row += rowsOf(opened);
+      if (!found.child.isFolder) return row;
+
+      row++;
+      folder = folder.open.get(name);
+    }
+    return undefined;
+  }
+
+  /** Returns the child of a folder that is, or contains, a key below that folder. */
+  #nameIn({ prefix }: Folder, key: ByteString): Pick<Child, "name" | "isFolder"> {
+    const end = this.#separator === "" ? -1 : key.indexOf(this.#separator, prefix.length);
+    const isFolder = end >= 0;
+    return { name: key.slice(prefix.length, isFolder ? end + this.#separator.length : undefined), isFolder };
+  }
+
+  async #loadAround(folder: Folder, name: ByteString): Promise<void> {
+    const { list, prefix } = folder;
+    for (let pages = 0; pages < searchPagesMax; pages++) {
+      // The first page comes first, because it gives the estimate of how many rows the rest has.
+      const isUnread = list.parts.length === 1;
+      const needsRank = !isUnread && list.gapWith(name) !== undefined;
+      const rank = needsRank ? await this.#countBefore?.(prefix, prefix + name) : undefined;
+
+      const gap = list.gapWith(name);
+      if (gap === undefined) return;
+      await this.#loadPage(folder, rank === undefined ? list.wantedPageFor(gap, 0) : list.wantedPageAround(gap, rank));
+    }
   }
 
   #rowsBetween(stretch: Pick<Walk, "from" | "to">, { onGap, onName }: RowHandlers = {}): TreeRow[] {
@@ -198,15 +257,18 @@ export class KeyTree {
     for (const name of folder.list.renew(renewal, response)) folder.open.delete(name);
   }
 
+  async #loadPage(folder: Folder, wanted: WantedPage): Promise<void> {
+    const { after, offset } = wanted;
+    const slice = await this.#load({ prefix: folder.prefix, after, offset, limit: sliceLength });
+    folder.list.add(wanted, slice);
+    for (const child of slice.children) if (this.#wanted.delete(folder.prefix + child.name)) openIn(folder, child);
+  }
+
   async #fill(folder: Folder, { gap, row }: GapRow): Promise<void> {
     if (folder.isLoading || folder.error !== undefined) return;
     folder.isLoading = true;
-    const wanted = folder.list.wantedPageFor(gap, row);
     try {
-      const { after, offset } = wanted;
-      const slice = await this.#load({ prefix: folder.prefix, after, offset, limit: sliceLength });
-      folder.list.add(wanted, slice);
-      for (const child of slice.children) if (this.#wanted.delete(folder.prefix + child.name)) openIn(folder, child);
+      await this.#loadPage(folder, folder.list.wantedPageFor(gap, row));
     } catch (error) {
       folder.error = error;
     }

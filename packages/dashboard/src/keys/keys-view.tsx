@@ -104,7 +104,7 @@ function useTree(space: KeySpace, prefix: ByteString) {
   const make = ({ keys }: Extent): KeyTree => {
     const onChange = oncePerFrame(() => redraw((before) => before + 1));
     const options = { prefix, keys, separator: space.separator, open: last.current?.tree.open ?? [] };
-    return new KeyTree(options, { load: space.load, onChange });
+    return new KeyTree(options, { load: space.load, countBefore: space.countBefore, onChange });
   };
   const asked = useRequest(
     async (signal): Promise<MeasuredTree> => {

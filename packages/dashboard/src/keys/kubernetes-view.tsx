@@ -1,13 +1,16 @@
 /** Shows the metadata of a Kubernetes object, and hides the data of a Secret. */
+import { isSecretKey } from "@etcd-ts/data";
 import type { ComponentChildren } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { ByteString } from "../lib/byte-string.ts";
 import { decodeKubernetesObject, mayBeSecret } from "../lib/kubernetes-object.ts";
 import { Notice } from "../ui/index.ts";
+import { useUnframed } from "./use-unframed.ts";
 
 /** Shows kind, name, namespace and labels; nothing if the value is not a Kubernetes object. */
 export function KubernetesSummary({ value }: { readonly value: ByteString }) {
-  const object = useMemo(() => decodeKubernetesObject(value), [value]);
+  const [content = ""] = useUnframed([value]) ?? [];
+  const object = useMemo(() => decodeKubernetesObject(content), [content]);
   if (value.startsWith("k8s:enc:")) return <p class="hint">kube-apiserver has encrypted this object.</p>;
   if (object === undefined) return null;
   const { kind, apiVersion, name, namespace, labels } = object;
@@ -33,6 +36,8 @@ export function KubernetesSummary({ value }: { readonly value: ByteString }) {
 
 /** The props of `SecretGuard`: the content to guard (`children`), and the values that this content would reveal. */
 export interface SecretGuardOptions {
+  /** The key that has these values. */
+  readonly name: ByteString;
   readonly values: readonly ByteString[];
   /** The handler of an optional Cancel button. Set it if the hidden content, such as the editor, has a Cancel button of its own. */
   readonly onCancel?: (() => void) | undefined;
@@ -40,9 +45,11 @@ export interface SecretGuardOptions {
 }
 
 /** Shows its children. If one of the values may be a Kubernetes Secret, they stay hidden until the user clicks a button. */
-export function SecretGuard({ values, onCancel, children }: SecretGuardOptions) {
+export function SecretGuard({ name, values, onCancel, children }: SecretGuardOptions) {
   const [isRevealed, setRevealed] = useState(false);
-  const isSecret = useMemo(() => values.some(mayBeSecret), values);
+  const contents = useUnframed(values);
+  const isSecret = useMemo(() => isSecretKey(name) || contents?.some(mayBeSecret), [name, ...(contents ?? values)]);
+  if (!isRevealed && isSecret === undefined) return null;
   if (isRevealed || !isSecret) return <>{children}</>;
   return (
     <Notice state="none">

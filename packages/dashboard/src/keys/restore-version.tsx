@@ -28,7 +28,7 @@ export function RestoreVersion({ space, version, seen, onRestored, onClose }: Re
   const title = `Restore the value of revision ${formatCount(version.revision)}?`;
   return (
     <Dialog title={title} action="Restore" onSubmit={restore} onClose={onClose}>
-      <DifferenceView before={seen?.value} after={version.value} />
+      <DifferenceView name={version.key} before={seen?.value} after={version.value} />
       {version.lease !== undefined && seen?.lease === undefined && (
         <Notice state="warn">This version had a lease. The restored key has none, and will not expire.</Notice>
       )}

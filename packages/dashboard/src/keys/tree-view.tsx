@@ -10,6 +10,8 @@ import type { KeyTree, TreeRow } from "./key-tree.ts";
 
 const rowPx = 26;
 const pageRows = 15;
+/** The number of rows that stay visible above a key to which the tree scrolls. */
+const contextRows = 5;
 
 /** The props of `TreeView`: the tree, the currently selected key, and the callback for a new selection. */
 export interface TreeViewOptions {
@@ -31,12 +33,18 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
   );
   const options = { rows: tree.rows, rowPx, viewPx, scrollPx };
   const { heightPx, from, to, topPx } = rowWindow(options);
+  const release = useRowOf(tree, chosen, (row) => {
+    setActive(row);
+    if (scrollTo(row, options) === scrollPx) return;
+    list.current!.scrollTop = scrollTo(Math.max(0, row - contextRows), { ...options, scrollPx: heightPx });
+  });
   const act = (row: TreeRow) => {
     setActive(row.row);
     if (row.child?.isFolder) tree.toggle(row);
     else if (row.child !== undefined) onChoose(row.prefix + row.child.name);
   };
   const onKeyDown = (event: KeyboardEvent) => {
+    release();
     const [row] = tree.look(active, active + 1);
     const next = row && rowAfterKey(event.key, { row, rows: tree.rows, tree });
     if (row === undefined || next === undefined) return;
@@ -56,6 +64,8 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
       tabIndex={0}
       aria-activedescendant={`row-${active}`}
       onScroll={onScroll}
+      onWheel={release}
+      onPointerDown={release}
       onKeyDown={onKeyDown}
       onClick={({ target }) => {
         const drawn = target instanceof Element ? target.closest("[data-row]") : null;
@@ -72,6 +82,26 @@ export function TreeView({ tree, chosen, onChoose }: TreeViewOptions) {
       </div>
     </div>
   );
+}
+
+/**
+ * Opens the tree at a newly selected key, and calls `show` with its row. It does so again whenever loading moves that row, until the
+ * returned function is called because the user has taken over.
+ */
+function useRowOf(tree: KeyTree, key: ByteString | undefined, show: (row: number) => void): () => void {
+  const releasedKey = useRef<ByteString>(undefined);
+  if (releasedKey.current !== key) releasedKey.current = undefined;
+  const followed = key && releasedKey.current === undefined ? key : undefined;
+
+  // A failure needs no message of its own: the rows that cannot be loaded show it.
+  useEffect(() => void (followed && tree.reveal(followed).catch(() => {})), [tree, followed]);
+
+  const row = followed === undefined ? undefined : tree.rowOf(followed);
+  useEffect(() => (row === undefined ? undefined : show(row)), [tree, row]);
+
+  return () => {
+    releasedKey.current = key;
+  };
 }
 
 function isChosen({ child, prefix }: TreeRow, chosen: ByteString | undefined): boolean {

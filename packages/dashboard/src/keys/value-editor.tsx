@@ -70,7 +70,7 @@ export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
           {conflict.present !== undefined && value !== undefined && (
             <>
               <p>Changes from the current value to yours:</p>
-              <DifferenceView before={conflict.present.value} after={value} />
+              <DifferenceView name={entry.key} before={conflict.present.value} after={value} />
             </>
           )}
           <div class="actions">

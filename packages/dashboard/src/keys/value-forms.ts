@@ -1,16 +1,18 @@
 /** The ways to read a value: as a decoded Kubernetes object, as indented JSON, as text, or as bytes. */
-import { jsonLines, type KubernetesDecoder, loadKubernetesDecoder } from "@etcd-ts/data";
+import { frameMagic, jsonLines, type KubernetesDecoder, loadKubernetesDecoder } from "@etcd-ts/data";
+import { useMemo } from "preact/hooks";
 import { type ByteString, toArray, utf8Bytes, utf8Text } from "../lib/byte-string.ts";
 import { hexLines } from "../lib/hex-lines.ts";
 import { protobufMagic } from "../lib/kubernetes-object.ts";
 import { shownLines } from "../lib/shown-text.ts";
 import type { Language } from "../lib/syntax-tokens.ts";
 import { useRequest } from "../ui/index.ts";
+import { useUnframed } from "./use-unframed.ts";
 
 /** A format in which a value can be displayed. */
 export type ValueForm = "decoded" | "text" | "json" | "hex";
 
-/** A value, and its JSON if it is a Kubernetes object in protobuf. */
+/** A value, and its JSON if it is a Kubernetes object in protobuf or in a compression frame. */
 export interface ReadableValue {
   readonly bytes: ByteString;
   readonly decoded: string | undefined;
@@ -19,8 +21,8 @@ export interface ReadableValue {
 let loadedDecoder: KubernetesDecoder | undefined;
 
 /** Returns the Kubernetes decoder, or undefined until it has loaded. The decoder is fetched only if one of the values needs it. */
-export function useDecoder(values: readonly ByteString[]): KubernetesDecoder | undefined {
-  const isNeeded = values.some((value) => value.startsWith(protobufMagic));
+function useDecoder(values: readonly ByteString[]): KubernetesDecoder | undefined {
+  const isNeeded = values.some(needsDecoder);
   const load = async () => {
     if (isNeeded) loadedDecoder ??= await loadKubernetesDecoder();
   };
@@ -29,13 +31,20 @@ export function useDecoder(values: readonly ByteString[]): KubernetesDecoder | u
   return loadedDecoder;
 }
 
-/**
- * Returns the value, together with its JSON if it is a Kubernetes protobuf. Secrets are not masked, so show the result only inside
- * a `SecretGuard`.
- */
-export function readableValue(bytes: ByteString, decode: KubernetesDecoder | undefined): ReadableValue {
-  const result = bytes.startsWith(protobufMagic) ? decode?.(toArray(bytes), { showSecrets: true }) : undefined;
-  return { bytes, decoded: result?.form === "object" ? result.text : undefined };
+function needsDecoder(value: ByteString): boolean {
+  return value.startsWith(protobufMagic) || value.startsWith(frameMagic);
+}
+
+/** Returns each value together with its decoded form. Secrets are not masked, so show the result only inside a `SecretGuard`. */
+export function useReadable(values: readonly ByteString[]): readonly ReadableValue[] {
+  const decode = useDecoder(values);
+  const contents = useUnframed(values) ?? values;
+
+  const readableOf = (bytes: ByteString, at: number): ReadableValue => {
+    const result = needsDecoder(bytes) ? decode?.(toArray(contents[at]!), { showSecrets: true }) : undefined;
+    return { bytes, decoded: result?.form === "object" ? result.text : undefined };
+  };
+  return useMemo(() => values.map(readableOf), [decode, ...values, ...contents]);
 }
 
 /** Returns the display formats that apply to a value, with the preferred one first. */

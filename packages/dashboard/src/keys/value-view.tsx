@@ -6,15 +6,14 @@ import { type ByteString, toArray, utf8Text } from "../lib/byte-string.ts";
 import { formatBytes } from "../lib/format.ts";
 import { Choice, CopyButton } from "../ui/index.ts";
 import { ColouredText } from "./coloured-text.tsx";
-import { formsOf, languageOf, readableValue, useDecoder, type ValueForm, valueLines } from "./value-forms.ts";
+import { formsOf, languageOf, useReadable, type ValueForm, valueLines } from "./value-forms.ts";
 
 /** The number of bytes shown at first, which browsers lay out quickly. Each click on "Show more" adds four times as many. */
 const stepBytes = 64 * 1024;
 
 /** Shows a value, with a choice of display formats and a way to save it to a file. */
 export function ValueView({ name, value }: { readonly name: ByteString; readonly value: ByteString }) {
-  const decoder = useDecoder([value]);
-  const readable = useMemo(() => readableValue(value, decoder), [value, decoder]);
+  const readable = useReadable([value])[0]!;
   const forms = useMemo(() => formsOf(readable), [readable]);
   const text = useMemo(() => (forms[0] === "hex" ? undefined : (readable.decoded ?? utf8Text(value))), [forms]);
 

@@ -1,4 +1,5 @@
 /** Reads the type and metadata of an object that kube-apiserver has stored, as protobuf or as JSON. */
+import { frameMagic } from "@etcd-ts/data";
 import { type ByteString, utf8Text } from "./byte-string.ts";
 
 /** The type and identity of an object. Annotations are left out, because they can hold a copy of a Secret's data. */
@@ -20,8 +21,10 @@ export function decodeKubernetesObject(value: ByteString): KubernetesObject | un
   return object?.kind && object.apiVersion ? object : undefined;
 }
 
-/** Returns whether a value is a Secret, or may be the start of one. */
+/** Returns whether a value is a Secret, may be the start of one, or is a compression frame, which may hold one. */
 export function mayBeSecret(value: ByteString): boolean {
+  if (value.startsWith(frameMagic)) return true;
+
   const object = decodeKubernetesObject(value);
   if (object !== undefined) return object.kind === "Secret";
   if (!/^\s*\{/.test(value)) return false;

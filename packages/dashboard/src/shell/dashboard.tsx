@@ -3,7 +3,7 @@ import type { ClusterReport } from "@etcd-ts/server";
 import { useEffect, useMemo } from "preact/hooks";
 import { setTitle } from "../adapters/index.ts";
 import { type Connection, MemberPages, RequestError } from "../api/index.ts";
-import { assessCluster, ClusterView } from "../cluster/index.ts";
+import { type Assessment, assessCluster, ClusterView } from "../cluster/index.ts";
 import { GraphsView } from "../graphs/index.ts";
 import { KeysView } from "../keys/index.ts";
 import { LiveView } from "../live/index.ts";
@@ -28,16 +28,14 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
   const isReadOnly = cluster?.isReadOnly ?? false;
   const { permissions, userName } = session;
   const isConnected = trouble === undefined;
+  const clusterName = cluster && (cluster.title ?? `cluster ${cluster.clusterId}`);
   const app = useMemo(
-    () => ({ connection, isConnected, isReadOnly, permissions, userName }),
-    [connection, isConnected, isReadOnly, permissions, userName],
+    () => ({ connection, clusterName, isConnected, isReadOnly, permissions, userName }),
+    [connection, clusterName, isConnected, isReadOnly, permissions, userName],
   );
   const assessment = cluster && assessCluster(cluster);
-  const title = assessment === undefined ? "etcd" : `${signs[assessment.state]}${assessment.title} · etcd`;
-  useEffect(
-    () => setTitle(trouble === undefined ? title : `${signs.bad}unreachable · etcd`),
-    [title, trouble === undefined],
-  );
+  const title = tabTitle(clusterName, isConnected ? assessment : { state: "bad", title: "unreachable" });
+  useEffect(() => setTitle(title), [title]);
   const needsLogin = trouble instanceof RequestError && trouble.failure === "login";
   const view = place.view || "cluster";
   return (
@@ -69,6 +67,12 @@ export function Dashboard({ connection }: { readonly connection: Connection }) {
       </main>
     </appContext.Provider>
   );
+}
+
+/** Returns the title of the browser tab. The cluster's name comes first, because a narrow tab shows only a few letters. */
+function tabTitle(clusterName: string | undefined, health: Pick<Assessment, "state" | "title"> | undefined): string {
+  const parts = [clusterName, health?.title, "etcd"].filter((part) => part !== undefined);
+  return signs[health?.state ?? "good"] + parts.join(" · ");
 }
 
 function View({

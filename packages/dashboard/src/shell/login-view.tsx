@@ -1,7 +1,7 @@
 /** Prompts for a name and a password when authentication is enabled. */
 import { useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
-import { Notice, useSubmit } from "../ui/index.ts";
+import { Notice, useApp, useRequest, useSubmit } from "../ui/index.ts";
 import { QuorumNotice } from "./quorum-notice.tsx";
 import type { Session } from "./use-session.ts";
 
@@ -16,9 +16,19 @@ export function LoginView({ session, onDone }: LoginViewOptions) {
   const [name, setName] = useState(session.userName ?? "");
   const [password, setPassword] = useState("");
   const { error, isBusy, submit } = useSubmit(() => session.logIn(name, password), onDone);
+  const { connection } = useApp();
+  const title = useRequest((signal) => connection.ask<{ title?: string }>("api/quorum", { signal })).value?.title;
   return (
     <form class="login stack" onSubmit={submit}>
-      <h1>Log in</h1>
+      <h1>
+        Log in
+        {title !== undefined && (
+          <>
+            {" "}
+            to <bdi>{title}</bdi>
+          </>
+        )}
+      </h1>
       <QuorumNotice />
       <p>
         {session.userName === undefined

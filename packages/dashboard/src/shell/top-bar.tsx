@@ -2,7 +2,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { keepText, keptText, showTheme, type Theme } from "../adapters/index.ts";
 import type { Assessment } from "../cluster/index.ts";
-import { StateMark } from "../ui/index.ts";
+import { StateMark, useApp } from "../ui/index.ts";
 import type { Session } from "./use-session.ts";
 
 const views = [
@@ -24,8 +24,14 @@ export interface TopBarOptions {
 
 /** Shows the top bar of the dashboard, with the navigation links to the views. */
 export function TopBar({ view, judgement, isReadOnly, session }: TopBarOptions) {
+  const { clusterName } = useApp();
   return (
     <header class="top">
+      {clusterName !== undefined && (
+        <bdi class="cluster-name" title={clusterName}>
+          {clusterName}
+        </bdi>
+      )}
       <nav aria-label="Views">
         {views.map(([name, words]) => (
           <a key={name} href={`#${name}`} aria-current={name === view ? "page" : undefined}>

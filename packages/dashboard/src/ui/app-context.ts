@@ -6,6 +6,8 @@ import type { Connection, Permissions } from "../api/index.ts";
 /** The shared state of all views. Its identity changes only when one of its fields does. */
 export interface App {
   readonly connection: Connection;
+  /** The title of the cluster, or else its ID. It is undefined until the member has reported it. */
+  readonly clusterName: string | undefined;
   /** Whether the member refuses changes that come from this page. */
   readonly isReadOnly: boolean;
   /** Whether the member that serves this page responds. */

@@ -2,6 +2,7 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { explain } from "../api/index.ts";
+import { useApp } from "./app-context.ts";
 import { Notice } from "./state-mark.tsx";
 
 /** The options for opening a dialog. */
@@ -20,12 +21,14 @@ export interface DialogOptions {
 
 /** Shows a dialog until the user submits or closes it. */
 export function Dialog({ title, action, isDangerous, isDisabled, children, onSubmit, onClose }: DialogOptions) {
+  const { clusterName } = useApp();
   const dialog = useRef<HTMLDialogElement>(null);
   const { error, isBusy, submit } = useSubmit(onSubmit, onClose);
   useEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog ref={dialog} aria-label={title} onClose={onClose}>
       <form onSubmit={submit}>
+        <bdi class="cluster-name">{clusterName}</bdi>
         <h2>{title}</h2>
         {children}
         {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}

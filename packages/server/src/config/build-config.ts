@@ -136,6 +136,7 @@ function readMember(settings: Settings, { warn }: BuildOptions) {
     features: readFeatures(settings),
     enablePprof: settings.switch("enable-pprof"),
     enableDashboard: settings.switch("enable-dashboard"),
+    dashboardTitle: settings.text("dashboard-title"),
     dashboardReadOnly: settings.switch("dashboard-read-only"),
     clientCertSpiffe: settings.switch("client-cert-spiffe"),
     unsafeAuthV3Only: settings.switch("unsafe-auth-v3-only"),

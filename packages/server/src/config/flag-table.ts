@@ -645,6 +645,12 @@ const monitoring: FlagGroup = {
     ),
     row("listen-metrics-urls", "urls", "", "Additional URLs to listen on for /metrics and the health endpoints."),
     row("enable-dashboard", "switch", "true", "Serve the web dashboard at /dashboard/."),
+    row(
+      "dashboard-title",
+      "text",
+      "",
+      "Name of the cluster in the web dashboard, such as production. Default: its ID.",
+    ),
     row("dashboard-read-only", "switch", "false", "Reject writes from the web dashboard."),
   ],
 };

@@ -157,6 +157,8 @@ export interface ServerConfig {
   readonly enableDashboard: boolean;
   /** Whether to reject changes requested through the dashboard. */
   readonly dashboardReadOnly: boolean;
+  /** The name of the cluster in the dashboard; empty if it has none. */
+  readonly dashboardTitle: string;
   readonly warningApplyMs: number;
   readonly warningUnaryRequestMs: number;
   readonly watchProgressNotifyIntervalMs: number;

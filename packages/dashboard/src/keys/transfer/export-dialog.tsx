@@ -1,20 +1,30 @@
 /** Saves the keys of a prefix in the format of `etcdctl export`, after showing a preview of their names. */
 import { type KeyRecord, writeExport } from "@etcd-ts/data";
+import { useEffect, useMemo } from "preact/hooks";
 import { saveFile } from "../../adapters/index.ts";
-import { explain, Leases } from "../../api/index.ts";
-import { type ByteString, fromArray, prefixRange, toArray } from "../../lib/byte-string.ts";
+import { explain, KeyValues, Leases } from "../../api/index.ts";
+import { type ByteString, prefixRange, toArray } from "../../lib/byte-string.ts";
 import { counted, formatCount } from "../../lib/format.ts";
 import { Dialog, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
-import { PreviewList } from "./preview-list.tsx";
-import { readRecords } from "./read-records.ts";
+import { checkSize, readRecords, recordOverheadBytes } from "./read-records.ts";
 
-/** Reads the keys with a prefix at the current revision, and downloads them as a file when the user confirms. */
+const previewKeys = 100;
+
+/** Shows the first names under a prefix. When the user confirms, reads the keys at one revision and downloads them as a file. */
 export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString; readonly onClose: () => void }) {
   const { connection } = useApp();
-  const { value: read, error } = useRequest((signal) => readRecords(connection, { ...prefixRange(prefix), signal }));
+  const range = prefixRange(prefix);
+  const { value: preview, error } = useRequest(async (signal) => {
+    const names = await new KeyValues(connection).range({ ...range, form: "keys", limit: previewKeys }, { signal });
+    checkSize(names.count * recordOverheadBytes);
+    return names;
+  });
+
+  const closed = useMemo(() => new AbortController(), []);
+  useEffect(() => () => closed.abort(), []);
 
   const save = async () => {
-    if (read === undefined) return;
+    const read = await readRecords(connection, { ...range, signal: closed.signal });
     const header = { prefix: toArray(prefix), revision: read.revision };
 
     let text = "";
@@ -25,16 +35,20 @@ export function ExportDialog({ prefix, onClose }: { readonly prefix: ByteString;
   };
 
   return (
-    <Dialog title="Export keys" action="Download" isDisabled={read === undefined} onSubmit={save} onClose={onClose}>
+    <Dialog title="Export keys" action="Download" isDisabled={preview === undefined} onSubmit={save} onClose={onClose}>
       {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
-      {error === undefined && read === undefined && <p class="hint">Reading the keys…</p>}
-      {read !== undefined && (
+      {error === undefined && preview === undefined && <p class="hint">Counting the keys…</p>}
+      {preview !== undefined && (
         <>
-          <p>
-            {counted(read.records.length, "key")} at revision {formatCount(read.revision)}. The file has every value,
-            also those of Secrets.
-          </p>
-          <PreviewList rows={read.records} show={({ key }) => <KeyText bytes={fromArray(key)} />} />
+          <p>{counted(preview.count, "key")}. The file has every value, also those of Secrets.</p>
+          <ul class="preview" aria-label="Preview">
+            {preview.found.map(({ key }) => (
+              <li key={key}>
+                <KeyText bytes={key} />
+              </li>
+            ))}
+            {preview.count > previewKeys && <li class="hint">and {formatCount(preview.count - previewKeys)} more</li>}
+          </ul>
         </>
       )}
     </Dialog>

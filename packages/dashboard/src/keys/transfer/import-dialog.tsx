@@ -1,56 +1,99 @@
 /** The dialog that imports a file in any format that `etcdctl import` accepts. It shows each change before it is made. */
-import { actionOf, type KeyChange } from "@etcd-ts/data";
+import { actionOf, type KeyChange, keyFileFormats } from "@etcd-ts/data";
+import type { ComponentChildren } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { explain } from "../../api/index.ts";
 import { type ByteString, fromArray } from "../../lib/byte-string.ts";
 import { formatCount } from "../../lib/format.ts";
 import { Dialog, KeyText, Notice, useApp, useRequest } from "../../ui/index.ts";
 import { DifferenceView } from "../difference-view.tsx";
-import { type ImportPlan, planFile, writePlan } from "./import-plan.ts";
+import { type ImportChoices, type ImportPlan, type ImportReport, planFile, writePlan } from "./import-plan.ts";
 import { PreviewList } from "./preview-list.tsx";
 
+interface ImportDialogOptions {
+  readonly prefix: ByteString;
+  /** Called when an import has finished or stopped, also after the dialog was closed. */
+  readonly onEnded: (report: ImportReport) => void;
+  readonly onClose: () => void;
+}
+
+const defaults: ImportChoices = { format: undefined, isNested: false, addsPrefix: false, prunes: false };
+
 /** Lets the user choose a file and confirm its changes. Closing the dialog stops an import after the current transaction. */
-export function ImportDialog({ prefix, onClose }: { readonly prefix: ByteString; readonly onClose: () => void }) {
+export function ImportDialog({ prefix, onEnded, onClose }: ImportDialogOptions) {
   const { connection } = useApp();
   const [file, setFile] = useState<File>();
-  const [prunes, setPrunes] = useState(false);
+  const [choices, setChoices] = useState(defaults);
   const [attempt, setAttempt] = useState(0);
 
   const closed = useMemo(() => new AbortController(), []);
   useEffect(() => () => closed.abort(), []);
 
   const { value: plan, error } = useRequest(
-    async (signal) => file && planFile(connection, { file, prefix, prunes, signal }),
-    { about: [file, prefix, prunes, attempt] },
+    async (signal) => file && planFile(connection, { ...choices, file, prefix, signal }),
+    { about: [file, prefix, choices, attempt] },
   );
-  const changes = plan?.changes ?? [];
-  const write = () => writePlan(connection, { changes, signal: closed.signal }).finally(() => setAttempt(attempt + 1));
+  const write = async () => {
+    if (plan === undefined) return;
+    await writePlan(connection, { plan, signal: closed.signal, onEnded }).finally(() => setAttempt(attempt + 1));
+  };
 
   return (
     <Dialog
       title="Import keys"
       action="Import"
-      isDangerous={prunes}
-      isDisabled={changes.length === 0}
+      isDangerous={choices.prunes}
+      isDisabled={plan === undefined || plan.changes.length === 0}
       onSubmit={write}
       onClose={onClose}
     >
       <label>
-        File: an export, a flat JSON or YAML map, or the output of etcdctl get -w json or consul kv export
+        File: an export, a JSON or YAML map, or the output of etcdctl get -w json or consul kv export
         <input type="file" onChange={(event) => setFile(event.currentTarget.files?.[0])} />
       </label>
-      {prefix !== "" && (
-        <label class="check">
-          <input type="checkbox" checked={prunes} onChange={(event) => setPrunes(event.currentTarget.checked)} />
-          <span>
-            Delete keys under <KeyText bytes={prefix} /> that are not in the file
-          </span>
-        </label>
-      )}
+      <ChoiceFields prefix={prefix} choices={choices} onChange={setChoices} />
       {error !== undefined && <Notice state="bad">{explain(error)}</Notice>}
       {error === undefined && file !== undefined && plan === undefined && <p class="hint">Comparing…</p>}
       {plan !== undefined && <Preview plan={plan} />}
     </Dialog>
+  );
+}
+
+interface ChoiceFieldsOptions {
+  readonly prefix: ByteString;
+  readonly choices: ImportChoices;
+  readonly onChange: (choices: ImportChoices) => void;
+}
+
+function ChoiceFields({ prefix, choices, onChange }: ChoiceFieldsOptions) {
+  const checkbox = (name: "isNested" | "addsPrefix" | "prunes", label: ComponentChildren) => (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={choices[name]}
+        onChange={(event) => onChange({ ...choices, [name]: event.currentTarget.checked })}
+      />
+      <span>{label}</span>
+    </label>
+  );
+  const chooseFormat = (name: string) => onChange({ ...choices, format: keyFileFormats.find((one) => one === name) });
+  const shownPrefix = <KeyText bytes={prefix} />;
+
+  return (
+    <>
+      <label>
+        Format (--format)
+        <select value={choices.format ?? ""} onChange={(event) => chooseFormat(event.currentTarget.value)}>
+          <option value="">detect</option>
+          {keyFileFormats.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </label>
+      {checkbox("isNested", "Read nested maps and lists as paths (--nested)")}
+      {prefix !== "" && checkbox("addsPrefix", <>Put {shownPrefix} before each key of the file</>)}
+      {prefix !== "" && checkbox("prunes", <>Delete keys under {shownPrefix} that are not in the file</>)}
+    </>
   );
 }
 
@@ -96,7 +139,11 @@ function Change({ change }: { readonly change: KeyChange }) {
         {actionOf(change)} <KeyText bytes={fromArray(key)} />
       </summary>
       {isOpen && (
-        <DifferenceView before={current && fromArray(current.value)} after={target ? fromArray(target.value) : ""} />
+        <DifferenceView
+          name={fromArray(key)}
+          before={current && fromArray(current.value)}
+          after={target ? fromArray(target.value) : ""}
+        />
       )}
     </details>
   );

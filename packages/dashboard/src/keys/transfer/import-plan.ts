@@ -1,11 +1,16 @@
 /** Plans the import of a file into a prefix, and writes exactly what was planned. Leased keys are always skipped. */
 import {
+  actionOf,
   batchChanges,
   guardRevision,
   hasPrefix,
   type KeyChange,
+  type KeyFileFormat,
   type KeyRecord,
+  moveKey,
+  moveProblem,
   openKeyFile,
+  type PrefixMove,
   pairKeys,
   planImport,
   pruneProblem,
@@ -13,10 +18,12 @@ import {
 import { type Connection, explain, KeyValues } from "../../api/index.ts";
 import { type ByteString, fromArray, prefixRange, toArray } from "../../lib/byte-string.ts";
 import { counted, formatCount } from "../../lib/format.ts";
-import { checkSize, readRecords, TransferError } from "./read-records.ts";
+import { shownText } from "../../lib/shown-text.ts";
+import { checkSize, readRecords, readRecordsOf, TransferError } from "./read-records.ts";
 
 /** The writes of an import, and the keys that it leaves alone. */
 export interface ImportPlan {
+  readonly fileName: string;
   readonly changes: readonly KeyChange[];
   readonly skipped: readonly { readonly key: Uint8Array; readonly reason: string }[];
   readonly unchangedCount: number;
@@ -24,10 +31,24 @@ export interface ImportPlan {
   readonly warnings: readonly string[];
 }
 
-interface ImportOptions {
+/** The settings of the import dialog. */
+export interface ImportChoices {
+  readonly format: KeyFileFormat | undefined;
+  readonly isNested: boolean;
+  /** Whether the prefix is put before each key. Otherwise it selects keys. */
+  readonly addsPrefix: boolean;
+  readonly prunes: boolean;
+}
+
+/** The account of what an import wrote, as a sentence for the user. */
+export interface ImportReport {
+  readonly text: string;
+  readonly isComplete: boolean;
+}
+
+interface ImportOptions extends ImportChoices {
   readonly file: File;
   readonly prefix: ByteString;
-  readonly prunes: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -36,8 +57,9 @@ export async function planFile(connection: Connection, options: ImportOptions): 
   const { prefix, prunes, signal } = options;
   const { targets, outside, warnings } = await readFile(options);
 
-  const range = prunes ? prefixRange(prefix) : spanOf(targets);
-  const current = range === undefined ? [] : (await readRecords(connection, { ...range, signal })).records;
+  const current = prunes
+    ? (await readRecords(connection, { ...prefixRange(prefix), signal })).records
+    : await readRecordsOf(connection, { wanted: targets, signal });
 
   const changes: KeyChange[] = [];
   const skipped = outside.map(({ key }) => ({ key, reason: "it is outside the prefix" }));
@@ -50,17 +72,22 @@ export async function planFile(connection: Connection, options: ImportOptions): 
   }
 
   const firstBatch = await batchChanges(changes).next();
-  return { changes, skipped, unchangedCount, warnings, isAtomic: firstBatch.done === true || firstBatch.value.isOnly };
+  const isAtomic = firstBatch.done === true || firstBatch.value.isOnly;
+  return { fileName: options.file.name, changes, skipped, unchangedCount, warnings, isAtomic };
+}
+
+interface WriteOptions {
+  readonly plan: ImportPlan;
+  readonly signal: AbortSignal;
+  readonly onEnded: (report: ImportReport) => void;
 }
 
 /**
  * Writes the planned changes in batches. Stops before a batch in which a key has changed since the plan was made. The error
- * reports how many keys were written.
+ * reports how many keys were written, and so does `onEnded`.
  */
-export async function writePlan(
-  connection: Connection,
-  { changes, signal }: { readonly changes: readonly KeyChange[]; readonly signal: AbortSignal },
-): Promise<void> {
+export async function writePlan(connection: Connection, { plan, signal, onEnded }: WriteOptions): Promise<void> {
+  const { changes, fileName } = plan;
   const keyValues = new KeyValues(connection);
   let writtenCount = 0;
 
@@ -79,30 +106,51 @@ export async function writePlan(
     }
   } catch (error) {
     const progress = `The import stopped after ${formatCount(writtenCount)} of ${counted(changes.length, "change")}.`;
+    onEnded({ text: `${fileName}: ${progress} Import the file again to finish it.`, isComplete: false });
     throw new TransferError(`${explain(error)} ${progress} The preview now shows what is left.`);
   }
+
+  onEnded({ text: `Imported ${fileName}: ${tallyOf(plan)}.`, isComplete: true });
 }
 
-async function readFile({ file, prefix, prunes }: ImportOptions) {
+function tallyOf({ changes, unchangedCount, skipped }: ImportPlan): string {
+  const countOf = (action: string) => changes.filter((change) => actionOf(change) === action).length;
+  const counts = {
+    created: countOf("create"),
+    updated: countOf("update"),
+    deleted: countOf("delete"),
+    unchanged: unchangedCount,
+    skipped: skipped.length,
+  };
+  return Object.entries(counts)
+    .map(([name, count]) => `${formatCount(count)} ${name}`)
+    .join(", ");
+}
+
+async function readFile({ file, prefix, prunes, format, isNested, addsPrefix }: ImportOptions) {
   checkSize(file.size);
   const content = new Uint8Array(await file.arrayBuffer());
-  const keyFile = await openKeyFile(() => [content], { name: file.name }).catch((error: Error) => {
+  const keyFile = await openKeyFile(() => [content], { name: file.name, format, isNested }).catch((error: Error) => {
     throw new TransferError(`Cannot read ${file.name}: ${error.message}`);
   });
+  checkSize(keyFile.totalBytes);
 
-  const prefixBytes = toArray(prefix);
+  const move = { from: toArray(addsPrefix ? "" : prefix), to: toArray(prefix) };
   const targets: KeyRecord[] = [];
   const outside: KeyRecord[] = [];
-  for await (const record of keyFile.records()) (hasPrefix(record.key, prefixBytes) ? targets : outside).push(record);
+  for await (const record of keyFile.records()) {
+    if (!hasPrefix(record.key, move.from)) outside.push(record);
+    else targets.push(addsPrefix ? { ...record, key: prefixed(record.key, move) } : record);
+  }
 
-  const problem = targets.length === 0 ? "the file has no key with this prefix" : pruneProblem(keyFile, prefixBytes);
+  const problem = targets.length === 0 ? "the file has no key with this prefix" : pruneProblem(keyFile, move.from);
   if (prunes && problem !== undefined) throw new TransferError(`Cannot delete the other keys: ${problem}.`);
   return { targets, outside, warnings: keyFile.warnings };
 }
 
-/** Returns the smallest range that has all the keys, or undefined if there are none. */
-function spanOf(sorted: readonly KeyRecord[]): { key: ByteString; rangeEnd: ByteString } | undefined {
-  const first = sorted.at(0);
-  const last = sorted.at(-1);
-  return first && last && { key: fromArray(first.key), rangeEnd: `${fromArray(last.key)}\0` };
+function prefixed(key: Uint8Array, move: PrefixMove): Uint8Array {
+  const moved = moveKey(key, move);
+  const problem = moveProblem(key, move);
+  if (problem === undefined) return moved;
+  throw new TransferError(`The key ${shownText(fromArray(moved))} ${problem}. Change the prefix.`);
 }

@@ -1,4 +1,4 @@
-/** The list that previews the keys which an export or import affects. */
+/** The list that previews the keys which an import affects. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { formatCount } from "../../lib/format.ts";

@@ -1,14 +1,15 @@
 /** Reads a range of keys at one revision, page by page, as the `KeyRecord`s of `@etcd-ts/data`. */
-import type { KeyRecord } from "@etcd-ts/data";
-import { type Connection, type KeyValue, KeyValues } from "../../api/index.ts";
-import { type ByteString, toArray } from "../../lib/byte-string.ts";
+import { type KeyRecord, type KeySpan, readAround, type SpanReader } from "@etcd-ts/data";
+import { type Connection, type KeyValue, KeyValues, RequestError } from "../../api/index.ts";
+import { type ByteString, fromArray, toArray } from "../../lib/byte-string.ts";
 import { formatBytes } from "../../lib/format.ts";
 
 /** Maximum number of bytes that an export or import holds in the browser's memory. `etcdctl` streams, and has no such limit. */
 const transferBytesMax = 64 * 1024 * 1024;
 
 const pageKeys = 128;
-const recordOverheadBytes = 256;
+/** The memory that a key needs in addition to its name and value. */
+export const recordOverheadBytes = 256;
 
 /** The error that stops an export or import. The message is a sentence for the user. */
 export class TransferError extends Error {
@@ -56,6 +57,41 @@ export async function readRecords(
     }
     if (found.length < pageKeys || records.length === count) return { records, revision };
   }
+}
+
+/** Returns, in key order, the records of those `wanted` keys that exist. It reads few other keys, and needs no permission for them. */
+export async function readRecordsOf(
+  connection: Connection,
+  { wanted, signal }: { readonly wanted: readonly KeyRecord[]; readonly signal: AbortSignal },
+): Promise<KeyRecord[]> {
+  const keyValues = new KeyValues(connection);
+  const rangeOf = ({ first, last }: KeySpan) => ({ key: fromArray(first), rangeEnd: `${fromArray(last)}\0` });
+
+  const reader: SpanReader = {
+    count: (span) =>
+      keyValues.range({ ...rangeOf(span), form: "count", isLinearizable: true }, { signal }).then(
+        ({ count }) => count,
+        (error: unknown) => {
+          if (error instanceof RequestError && error.failure === "forbidden") return undefined;
+          throw error;
+        },
+      ),
+    async *read(span) {
+      if (span.first !== span.last) return yield* (await readRecords(connection, { ...rangeOf(span), signal })).records;
+
+      const { found } = await keyValues.range({ key: fromArray(span.first), isLinearizable: true }, { signal });
+      yield* found.map(recordOf);
+    },
+  };
+
+  const records: KeyRecord[] = [];
+  let bytes = 0;
+  for await (const record of readAround(reader, wanted)) {
+    records.push(record);
+    bytes += record.key.length + record.value.length;
+    checkSize(bytes);
+  }
+  return records;
 }
 
 function recordOf({ key, value, lease = "0", ...revisions }: KeyValue): KeyRecord {

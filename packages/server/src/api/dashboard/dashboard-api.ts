@@ -33,6 +33,8 @@ export interface DashboardApiParts extends ActivitySources {
   readonly reports: ReportCollector;
   readonly changes: ChangeStreams;
   readonly isReadOnly: boolean;
+  /** The name that the operator has given the cluster. */
+  readonly title?: string | undefined;
   /** Returns the warnings about APIs that are open without a login. */
   warnings(): readonly string[];
 }
@@ -56,6 +58,7 @@ export class DashboardApi {
     ["doctor", (request) => this.#doctor(request)],
     ["search", (request, query) => this.#search(request, query)],
     ["children", (request, query) => this.#children(request, query)],
+    ["deletion", (request, query) => this.#deletion(request, query)],
     ["changes", (request, query) => this.#changes(request, query)],
     ["watchers", (request, query) => this.#watchers(request, query)],
     ["locks", (request) => this.#locks(request)],
@@ -67,8 +70,10 @@ export class DashboardApi {
 
   /** Serves the route with this name; undefined when there is none. */
   answer(name: string, request: HttpRequest): Promise<HttpResponse> | undefined {
-    // The login page requests `quorum` without a token. The response reveals no more than `/health`.
-    if (name === "quorum") return Promise.resolve(jsonResponse({ hasLeader: this.#parts.member.leaderId !== 0n }));
+    // The login page requests `quorum` without a token. The response reveals no more than `/health`, and the cluster's title.
+    const { member, title } = this.#parts;
+    if (name === "quorum") return Promise.resolve(jsonResponse({ hasLeader: member.leaderId !== 0n, title }));
+
     const give = this.#answers.get(name);
     return give && this.#guarded(request, give);
   }
@@ -95,7 +100,8 @@ export class DashboardApi {
       auditFailure: auditFailure?.(),
     });
     const fullestQuota = this.#fullestQuota(request);
-    return jsonResponse({ ...response, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterReport);
+    const { title } = this.#parts;
+    return jsonResponse({ ...response, title, warnings: this.#parts.warnings(), fullestQuota } satisfies ClusterReport);
   }
 
   #fullestQuota(request: HttpRequest): QuotaReport | undefined {
@@ -201,6 +207,19 @@ export class DashboardApi {
     const wanted = { prefix, separator, after: query.has("after") ? after : undefined, offset, limit };
     const children = childrenOf(this.#parts.member.store, wanted);
     return jsonResponse(children.map(({ name, ...rest }): ChildReport => ({ name: bytesToBase64(name), ...rest })));
+  }
+
+  async #deletion(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {
+    const key = bytesFromBase64(query.get("key") ?? "");
+    const revision = Number(query.get("revision") ?? Number.MAX_SAFE_INTEGER);
+    if (key === undefined || key.length === 0) return invalid("key must be base64, and not empty");
+    if (!(Number.isSafeInteger(revision) && revision >= 0)) return invalid("revision must be a non-negative integer");
+
+    const refusal = await this.#parts.guard.refusalToRead(request, { key, rangeEnd: noBytes });
+    if (refusal !== undefined) return refusal;
+
+    const { store } = this.#parts.member;
+    return jsonResponse({ revision: store.lastDeletion(key, Math.min(revision, store.currentRevision)) ?? null });
   }
 
   async #changes(request: HttpRequest, query: URLSearchParams): Promise<HttpResponse> {

@@ -10,6 +10,8 @@ export interface ClusterReport {
   /** The ID of the member that produced this response. */
   readonly self: string;
   readonly clusterId: string;
+  /** The value of this member's `--dashboard-title`. Absent if it is not set. */
+  readonly title?: string | undefined;
   /** The cluster version; `null` until the members have agreed on one. */
   readonly clusterVersion: string | null;
   readonly term: number;

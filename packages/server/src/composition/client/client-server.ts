@@ -168,6 +168,7 @@ export class ClientServer {
       member,
       peers,
       isReadOnly,
+      title: config.dashboardTitle || undefined,
       warnings,
       auditFailure,
       userOf: (call) => callers.clientOf(call).user,

@@ -53,6 +53,19 @@ test("/dashboard redirects to /dashboard/, and its API serves keys, cluster stat
   assert.ok(Array.isArray((await ask("/dashboard/api/slow")).json));
 });
 
+test("/dashboard/api/deletion finds a key's last deletion up to a revision, and the reports have the title", async (t) => {
+  const { ask } = await serve(t, { "dashboard-title": "staging" });
+  for (let round = 0; round < 2; round++) {
+    await put(ask, "a");
+    await ask("/dashboard/api/v3/kv/deleterange", { key: btoa("a") });
+  }
+
+  const deletion = async (query: string) =>
+    (await ask(`/dashboard/api/deletion?key=${btoa("a")}${query}`)).json.revision;
+  assert.deepEqual(await Promise.all(["", "&revision=4", "&revision=2"].map(deletion)), [5, 3, null]);
+  for (const route of ["cluster", "quorum"]) assert.equal((await ask(`/dashboard/api/${route}`)).json.title, "staging");
+});
+
 test("/dashboard/api/locks lists a lock with its holder and its waiters", async (t) => {
   const { ask } = await serve(t);
   const grant = async () => BigInt((await ask("/dashboard/api/v3/lease/grant", { TTL: 60 })).json.ID);
@@ -192,6 +205,7 @@ test("with auth enabled, users must log in, and see only the keys that they may 
     [200, 200, 200, 403, 403],
   );
   for (const path of ["search", "clients", "backup", "holders"]) assert.equal(await seen(path), 403, path);
+  assert.deepEqual([await seen(`deletion?key=${btoa("mine/a")}`), await seen(`deletion?key=${btoa("a")}`)], [200, 403]);
   assert.equal(await seen(`search?prefix=${btoa("mine/")}`), 200);
   assert.deepEqual((await ask("/dashboard/api/quorum")).json, { hasLeader: true });
   assert.equal((await ask("/dashboard/api/cluster", undefined, { ...pageHeaders, Authorization: "x" })).status, 401);

@@ -30,6 +30,8 @@ export interface DashboardParts {
   readonly metrics: MetricsReader;
   readonly peers: PeerClient;
   readonly isReadOnly: boolean;
+  /** The name that the operator has given the cluster. */
+  readonly title?: string | undefined;
   /** Returns the warnings about APIs that are open without a login. */
   warnings(): readonly string[];
   /** Returns why the audit log makes the member refuse requests, if it does. */

@@ -190,10 +190,7 @@ export class MvccStore {
     return this.#meta.appliedTerm;
   }
 
-  /**
-   * Stages the index and term of the last applied entry. Call it in the same event loop turn as the entry's changes, so that both are
-   * in one commit.
-   */
+  /** Stages the last applied index and term. Call it in the event loop turn of the entry's changes, so that both are in one commit. */
   setApplied(index: number, term: number): void {
     this.#meta.setApplied(index, term);
   }
@@ -266,6 +263,11 @@ export class MvccStore {
   get(key: Uint8Array, revision = this.#revision): Uint8Array | undefined {
     const found = this.#index.get(key, revision);
     return found === undefined ? undefined : this.#records.at(found);
+  }
+
+  /** Returns the revision of a key's last uncompacted deletion at or before `revision`, which must not be in the future. */
+  lastDeletion(key: Uint8Array, revision: number): number | undefined {
+    return this.#index.changesOf(key).findLast(({ main, tombstone }) => tombstone && main <= revision)?.main;
   }
 
   /** Returns the newest state of a key, `undefined` when it does not exist. */
@@ -451,10 +453,7 @@ export class MvccStore {
     return index === this.#index ? outcome : this.#hashKv(revision);
   }
 
-  /**
-   * Computes etcd's Hash over the whole backend, not only the keys. It shares the queue of `hashKv`, and rejects if too many
-   * hashes are queued, or if `isWanted` returns false when this hash is about to start.
-   */
+  /** Computes etcd's Hash over the whole backend, not only the keys. It queues and rejects like `hashKv`. */
   async hash(isWanted?: () => boolean): Promise<number> {
     const startMs = this.#parts.clock.nowMs();
     const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);

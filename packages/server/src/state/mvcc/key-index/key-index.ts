@@ -316,7 +316,7 @@ export class KeyIndex {
     }
   }
 
-  /** Returns all changes of a key that the index knows, oldest first; for tests. */
+  /** Returns all changes of a key that the index knows, oldest first. */
   changesOf(key: Uint8Array): { main: number; sub: number; tombstone: boolean }[] {
     const shared = new SharedPrefix();
     const leaf = this.#descend(key, shared);
