@@ -36,9 +36,9 @@ export function kineSource(readPage: ReadPage, revision: number): Source {
 /** Reads a page. MySQL has only ASCII keys, and refuses to compare them with another bound, so an open end is then replaced. */
 function readWithinAscii(readPage: ReadPage, request: Parameters<ReadPage>[0]): ReturnType<ReadPage> {
   return readPage(request).catch((error: Error) => {
-    // Kine passes on the database's message without a code.
+    // Kine passes on only the driver's message. MySQL's has a number, which for this error differs between releases.
     const isOpenEnded = request.rangeEnd !== undefined && textOf(request.rangeEnd) === lastCharacter;
-    if (!isOpenEnded || !/collation/i.test(error.message)) throw error;
+    if (!isOpenEnded || !/\bError \d{4}\b/.test(error.message)) throw error;
     return readPage({ ...request, rangeEnd: bytesOf("\u007f") });
   });
 }
