@@ -172,6 +172,8 @@ test("a nested file that is ambiguous is refused with the line and the cause", a
     ["a/b: 1\na:\n  b: 2", /line 3: "a\/b" is already defined on line 1/],
     ["a: {b: 1}\na: {c: 2}", /line 2: "a" is already defined on line 1/],
     ["a: &a\n  b: *a", /line 2: .* alias without an anchor/],
+    ["a:\n  b:\u00a01\n  c: 2", /line 2: invalid YAML: .* no-break space/],
+    ["a:\n\u00a0\u00a0b: 1", /line 2: the line has a no-break space/],
     ["a:\n  <<: x", /line 2: "<<" merges only maps/],
     ["a: !vault\n  b: 1", /line 1: .* has a YAML tag/],
     ['{"a":[\nnull]}', /line 2: the list item is null/],

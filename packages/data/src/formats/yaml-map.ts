@@ -17,6 +17,7 @@ type Yaml = typeof import("yaml");
 type ParsedPair = Pair<ParsedNode, ParsedNode | null>;
 
 const standardTag = "tag:yaml.org,2002:";
+const noBreakAdvice = "the line has a no-break space (U+00A0), which YAML takes as text; replace it with a space";
 
 /** Loads the YAML parser and reads the text. Rejects with `KeyFileError`. */
 export async function readYamlMap(text: string, options: MapOptions): Promise<FileContent> {
@@ -33,7 +34,13 @@ export async function readYamlMap(text: string, options: MapOptions): Promise<Fi
     lineCounter,
   });
   const [error] = documents.flatMap(({ errors }) => errors);
-  if (error !== undefined) throw new KeyFileError(lineAt(error.pos[0]), `invalid YAML: ${error.message}`);
+  if (error !== undefined) {
+    const line = lineAt(error.pos[0]);
+    const hasNoBreakSpace = text
+      .slice(lineCounter.lineStarts[line - 1], lineCounter.lineStarts[line])
+      .includes("\u00a0");
+    throw new KeyFileError(line, `invalid YAML: ${error.message}${hasNoBreakSpace ? `; ${noBreakAdvice}` : ""}`);
+  }
 
   const roots = documents.flatMap(({ contents }) => contents ?? []);
   const [root, second] = roots.filter((node) => !isScalar(node) || node.source !== "");
@@ -70,8 +77,9 @@ class TreeBuilder {
       if (!(name instanceof Uint8Array)) throw new KeyFileError(line, "the key is a map or a list; quote it");
 
       const node = this.#nodeOf(value, { name: `the value of ${quotedName(name)}`, line });
-      const isMergeKey = this.#yaml.isScalar(key) && key.type === "PLAIN" && key.source === "<<";
-      if (isMergeKey) {
+      const unquoted = this.#yaml.isScalar(key) && key.type === "PLAIN" ? key.source : "";
+      if (unquoted.startsWith("\u00a0")) throw new KeyFileError(line, noBreakAdvice);
+      if (unquoted === "<<") {
         merged.push(this.#merged(node, line));
         continue;
       }
