@@ -13,8 +13,6 @@
 import { numberOption, parseOptions } from "../harness/index.ts";
 import { runBackupOperatorSeeds } from "./backup-operator/run-backup-operator-seeds.ts";
 import { runBystanderSeeds } from "./bystander-simulation.ts";
-import { printUnreached } from "./coverage/print-unreached.ts";
-import { ReachedCode } from "./coverage/reached-code.ts";
 import { createPlan, type PlanOptions } from "./create-plan.ts";
 import { Excuses } from "./excuses.ts";
 import { runJoiningSeeds } from "./joining/run-joining-seeds.ts";
@@ -27,6 +25,8 @@ import { type Report, SimulationThread } from "./simulation-thread.ts";
 import { sourceBugNamed } from "./source-bugs.ts";
 import type { SourcePatch } from "./source-patch.ts";
 import type { Plan } from "./step.ts";
+import { printUnreached } from "./unreached/print-unreached.ts";
+import { ReachedCode } from "./unreached/reached-code.ts";
 import { checkWitnessModel } from "./witness-model.ts";
 
 const schedulesPerLine = 100;

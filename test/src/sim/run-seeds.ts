@@ -1,7 +1,7 @@
 /** Runs many schedules on one thread per CPU. Each schedule runs on a single thread. */
 import { availableParallelism } from "node:os";
-import type { ReachedCode } from "./coverage/reached-code.ts";
 import { type Job, type Report, SimulationThread, type ThreadOptions } from "./simulation-thread.ts";
+import type { ReachedCode } from "./unreached/reached-code.ts";
 
 /** A range of seeds from `seed` up to but not including `end`, and the settings that their schedules share. */
 export interface SeedRange {
