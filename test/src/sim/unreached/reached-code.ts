@@ -28,7 +28,7 @@ type Saved = Record<string, readonly Span[]>;
 /** The coverage of the measured folders, kept in a file. */
 export class ReachedCode {
   readonly #file: string;
-  /** The modules by URL. */
+  /** The measured modules, by their URL. */
   readonly #modules = new Map<string, ModuleCoverage>();
 
   /** Continues from the runs that `file` records, if it exists. */
