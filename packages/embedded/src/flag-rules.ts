@@ -30,12 +30,18 @@ export function usesJournal(flags: EtcdServerOptions["flags"]): boolean {
 }
 
 /** Returns why a server cannot start with this flag and what to use instead, or undefined if it can. */
-export function whyRefused(flag: string, { flags = {}, isCluster }: FlagContext): string | undefined {
+export function whyRefused(flag: string, { flags = {}, dataDir, isCluster }: FlagContext): string | undefined {
   const value = String(flags[flag]);
   if (value === "") return undefined;
   if (joiningFlags.includes(flag)) return noRemotePeers;
 
   switch (flag) {
+    case "bootstrap-expect":
+      return Number(value) === 0 ? undefined : noRemotePeers;
+    case "initial-cluster-state":
+      return value === "existing" && dataDir === undefined && !usesJournal(flags) ? noRemotePeers : undefined;
+    case "compat":
+      return value.startsWith("0.") ? "run the etcd command to emulate a release before 2.0" : undefined;
     case "config-file":
       return "pass the file's settings in the option flags";
     case "initial-cluster": {

@@ -72,7 +72,9 @@ export class MemberGroup {
     }
 
     const endpoints = members.flatMap(({ latest }) => latest.member.options.advertiseClientUrls.slice(0, 1));
-    const transport: ClientPorts["transport"] = { connect: async (target) => this.#memberAt(target).connect() };
+    // Look at the client's own members first, because flags can make all members advertise the same URL.
+    const candidates = [...members, ...this.#members];
+    const transport: ClientPorts["transport"] = { connect: async (target) => memberAt(target, candidates).connect() };
     const client = new EtcdClient({
       ...options,
       ...(onWarning && { onWarning }),
@@ -144,16 +146,16 @@ export class MemberGroup {
       reconnect: () => faults.setIsolated(member, false),
     };
   }
+}
 
-  /** Finds a member by any of its listen or advertised client URLs. */
-  #memberAt({ url }: Target): EmbeddedMember {
-    const found = this.#members.find(
-      ({ latest }) => latest.urls.includes(url) || latest.member.options.advertiseClientUrls.includes(url),
-    );
-    if (found === undefined) throw new Error(`no member of this process is at ${url}`);
-    if (!found.isRunning) throw new Error(`the member at ${url} is stopped`);
-    return found.latest;
-  }
+/** Finds a member by any of its listen or advertised client URLs. */
+function memberAt({ url }: Target, members: readonly RestartableMember[]): EmbeddedMember {
+  const found = members.find(
+    ({ latest }) => latest.urls.includes(url) || latest.member.options.advertiseClientUrls.includes(url),
+  );
+  if (found === undefined) throw new Error(`no member of this process is at ${url}`);
+  if (!found.isRunning) throw new Error(`the member at ${url} is stopped`);
+  return found.latest;
 }
 
 function onFreePort(listen: string): string {

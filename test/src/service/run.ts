@@ -29,14 +29,15 @@ export const main = defineSuite({
   concurrency: 2,
   checks({ options, fixture }) {
     const tarball = fixture(pack);
-    const service = fixture(async ({ dir }) => install("service", { dir, tarball: await tarball() }));
+    const service = fixture(async ({ dir }) => install("service", { dir, tarball: await tarball(), omitsDev: true }));
+    const tested = fixture(async ({ dir }) => install("service", { dir, tarball: await tarball(), omitsDev: false }));
     const ordeal = { needs: ["faketime"], timeoutMs: ordealTimeoutMs };
 
     return [
       ...["vitest", "jest"].map((framework) => ({
         name: `tests under ${framework}`,
         isExclusive: true,
-        run: async () => void (await run(await service(), ["npm", "run", `test:${framework}`])),
+        run: async () => void (await run(await tested(), ["npm", "run", `test:${framework}`])),
       })),
       { name: "ticks on PostgreSQL", ...ordeal, run: async (t) => onPostgres(t, await service(), options.ticks) },
       { name: "ticks on Raft", ...ordeal, run: async (t) => onRaft(t, await service(), options.ticks) },
@@ -52,10 +53,20 @@ async function pack({ dir }: Resources): Promise<string> {
   return join(project.folder, filename);
 }
 
-async function install(example: string, { dir, tarball }: { dir: string; tarball: string }): Promise<Project> {
+async function install(
+  example: string,
+  { dir, tarball, omitsDev }: { dir: string; tarball: string; omitsDev: boolean },
+): Promise<Project> {
   const project = await createProject(join(dir, example));
   cpSync(join(dirname(binFolder), "examples", example), project.folder, { recursive: true });
-  await run(project, ["npm", "install", "--no-audit", "--ignore-scripts", tarball]);
+  await run(project, [
+    "npm",
+    "install",
+    "--no-audit",
+    "--ignore-scripts",
+    ...(omitsDev ? ["--omit=dev"] : []),
+    tarball,
+  ]);
   return project;
 }
 
@@ -87,7 +98,7 @@ async function onRaft({ defer, print }: CheckContext, { folder }: Project, tickC
 
 /** Checks that a rolling deploy of the NestJS example runs every tick once. */
 async function checkNest({ dir, defer }: CheckContext, tarball: string): Promise<string> {
-  const project = await install("nestjs", { dir, tarball });
+  const project = await install("nestjs", { dir, tarball, omitsDev: false });
   await run(project, ["npm", "run", "build"]);
   const postgres = await PostgresProcess.start();
   defer(() => postgres.stop());
