@@ -227,6 +227,7 @@ export class OperatedServer {
         for (const port of ports.values()) port.onHint(listener);
       },
       probeWrite: () => committing((port) => port.probeWrite()),
+      pulse: (heartbeat) => committing((port) => port.pulse(heartbeat)),
       append: (request) => committing((port) => port.append(request)),
     };
   }

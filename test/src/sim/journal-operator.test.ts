@@ -15,20 +15,29 @@ function withOrigin(alike: Partial<JournalOrigin>): NonNullable<JournalMutation[
   });
 }
 
+/** Makes probes and pulses succeed without a commit. */
+const withoutProbes: NonNullable<JournalMutation["database"]> = (database) => ({
+  probeWrite: async () => {},
+  pulse: async () => {
+    const { head, origin } = await database.read(Number.MAX_SAFE_INTEGER);
+    return { head, instance: origin?.instance, others: undefined };
+  },
+});
+
 /** Bugs that the model must detect. All but the last reintroduce a behaviour of release 0.3.0. */
 const mutations: readonly (JournalMutation & { name: string; seed: number; violation: RegExp })[] = [
   {
     name: "health needs no commit",
     seed: 2,
     violation: /is ready, but a write does not commit/,
-    database: () => ({ probeWrite: async () => {} }),
+    database: withoutProbes,
   },
   {
     name: "a leader that cannot append keeps leading",
     seed: 38,
     violation: /an overdue lease has not expired/,
     database: (database) => ({
-      probeWrite: async () => {},
+      ...withoutProbes(database),
       append: (request) => database.append(request).catch(() => "duplicate"),
     }),
   },
