@@ -239,7 +239,8 @@ class Schedule {
     this.#record(`rewind production to ${how}`);
     this.#production.isRewound = true;
     Object.assign(journal, { tables, origin: { ...journal.origin, ...origin } });
-    await this.#checks.pass(500);
+    // The connections survive this rewind, so an idle server notices it only at its next pulse.
+    await this.#checks.pass(800);
     if (this.#servers.some(({ isServing }) => isServing)) this.#violations.push("a server serves lost entries");
     if (how !== "a dump" && journal.tables.head?.stopReason === undefined)
       this.#violations.push("production has lost entries, but its journal is not stopped");
