@@ -1,6 +1,6 @@
 /**
- * Runs `etcdutl` on the files of another user, as `sudo` does. Only root can set that up: for any other user, the tests use that user's
- * own files, and show that the commands are not hindered.
+ * Runs `etcdutl` on the files of another user, as `sudo` does. Only root can set that up: for any other user, the tests
+ * use that user's own files, and show that the commands are not hindered.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -30,7 +30,10 @@ function foreignPathsIn(folder: string): string[] {
   return pathsIn(folder).filter((path) => fs.lstatSync(path).uid !== memberUid);
 }
 
-/** Leaves a stopped member's data directory and archive in `home`, which belongs to the member's user, and a snapshot outside it. */
+/**
+ * Leaves a stopped member's data directory and archive in `home`, which belongs to the member's user, and a snapshot
+ * outside it.
+ */
 async function fixture(t: TestContext) {
   const outside = freshDirectory(t);
   const home = join(outside, "home");

@@ -66,8 +66,9 @@ export interface Exported {
 /** Reads database files, and creates and maintains data directories. */
 export interface DataFiles {
   /**
-   * Runs a command that may write to these data and WAL directories, a witness folder or an archive. If it runs as root, its new
-   * files get the owner of their folder. Rejects beforehand if a directory has a symbolic link that root must not follow.
+   * Runs a command that may write to these data and WAL directories, a witness folder or an archive. If it runs as
+   * root, its new files get the owner of their folder. Rejects beforehand if a directory has a symbolic link that root
+   * must not follow.
    */
   guardingOwners?(directories: readonly string[], command: () => Promise<void>): Promise<void>;
   /**

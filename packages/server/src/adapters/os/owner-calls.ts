@@ -1,19 +1,24 @@
 /**
- * The file system calls with which root works in the folders of another user. That user may have placed symbolic or hard links there.
+ * The file system calls with which root works in the folders of another user. That user may have placed symbolic or
+ * hard links there.
  *
- * The child process of `folder-process.ts` receives the source text of `createOwnerCalls`, so that function must refer to nothing
- * but its parameter and globals.
+ * The child process of `folder-process.ts` receives the source text of `createOwnerCalls`, so that function must refer
+ * to nothing but its parameter and globals.
  */
 import type * as NodeFs from "node:fs";
 
 /** The calls that keep root's files usable for the owner of their folder. Paths are absolute. */
 export interface OwnerCalls {
   /**
-   * Gives a file or folder of root the owner and group of the folder that holds it. Leaves alone links, files with several names,
-   * and anything in a folder of root or in a shared (sticky) one. Does nothing if the file system refuses.
+   * Gives a file or folder of root the owner and group of the folder that holds it. Leaves alone links, files with
+   * several names, and anything in a folder of root or in a shared (sticky) one. Does nothing if the file system
+   * refuses.
    */
   inheritOwner(path: string): Promise<void>;
-  /** Rejects if `path` or one of its ancestors is a symbolic link of a user other than root, to something that this user does not own. */
+  /**
+   * Rejects if `path` or one of its ancestors is a symbolic link of a user other than root, to something that this user
+   * does not own.
+   */
   refuseForeignLinks(path: string): Promise<void>;
 }
 

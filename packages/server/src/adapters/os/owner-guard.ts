@@ -1,10 +1,10 @@
 /**
- * Lets a command line tool run as root on the files of a member that runs as another user. What the tool creates in a data directory,
- * a witness folder or an archive gets the owner of the folder that holds it, and the tool follows no link of that user to the files
- * of others.
+ * Lets a command line tool run as root on the files of a member that runs as another user. What the tool creates in a
+ * data directory, a witness folder or an archive gets the owner of the folder that holds it, and the tool follows no
+ * link of that user to the files of others.
  *
- * The tool stays root, because the member's user often cannot read its input, its installation or the path to a container's volume.
- * Servers are not affected.
+ * The tool stays root, because the member's user often cannot read its input, its installation or the path to a
+ * container's volume. Servers are not affected.
  */
 import * as fs from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -18,8 +18,8 @@ const { inheritOwner, refuseForeignLinks } = createOwnerCalls(fs);
 let guarded: readonly string[] | undefined;
 
 /**
- * Runs a command that may write to `directories`, which are data or WAL directories, and to any witness folder or archive. It adds
- * nothing unless the process runs as root. Calls must not overlap.
+ * Runs a command that may write to `directories`, which are data or WAL directories, and to any witness folder or
+ * archive. It adds nothing unless the process runs as root. Calls must not overlap.
  */
 export async function guardingOwners(directories: readonly string[], command: () => Promise<void>): Promise<void> {
   if (process.geteuid?.() !== 0) return await command();

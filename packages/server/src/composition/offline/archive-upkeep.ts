@@ -17,7 +17,10 @@ export interface PrunedTimeline {
   readonly completeAtMs: number;
 }
 
-/** Makes a timeline the default for restores and replicas, and returns its path. Warns of each other history that reaches further. */
+/**
+ * Makes a timeline the default for restores and replicas, and returns its path. Warns of each other history that
+ * reaches further.
+ */
 export function setArchiveDefault(source: ArchiveSource): Promise<string> {
   return withArchive(source, async (store) => {
     const histories = await makeDefault(store, source.timeline);

@@ -17,7 +17,10 @@ export interface BackupOptions {
   readonly retentionMs: number;
   /** Whether a member without a key may continue an encrypted backup without encryption. */
   readonly allowsPlaintext?: boolean | undefined;
-  /** Where this member runs, as `host:/data/dir`. Heartbeats record it, so that an operator can tell a clone's timeline from production's. */
+  /**
+   * Where this member runs, as `host:/data/dir`. Heartbeats record it, so that an operator can tell a clone's timeline
+   * from production's.
+   */
   readonly uploader?: string | undefined;
   readonly recentLimits?: RecentLimits | undefined;
 }

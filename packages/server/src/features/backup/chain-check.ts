@@ -33,7 +33,10 @@ interface Base {
   /** The position of the next object to download. */
   next: number;
   damage: string | undefined;
-  /** The comparisons that found no difference: those of `assessPoint`, and that of the checkpoint with this member's log. */
+  /**
+   * The comparisons that found no difference: those of `assessPoint`, and that of the checkpoint with this member's
+   * log.
+   */
   readonly compared: Set<string>;
 }
 
@@ -55,7 +58,10 @@ export class ChainCheck {
     this.#writer = writer;
   }
 
-  /** The last index at which the timeline may have another history's entry, so that a checkpoint would be in doubt; -1 without a split. */
+  /**
+   * The last index at which the timeline may have another history's entry, so that a checkpoint would be in doubt; -1
+   * without a split.
+   */
   get splitIndex(): number {
     return this.#splitIndex;
   }

@@ -85,8 +85,8 @@ async function follow(parts: ReplayParts, plan: RestorePlan, target: ArchiveTarg
 
     checkBeforeParting(plan, replay.point);
 
-    // Assess the point after the replay, so that the listing includes every segment that was replayed. The checkpoint has passed, and
-    // retention may have deleted its manifest since.
+    // Assess the point after the replay, so that the listing includes every segment that was replayed. The checkpoint
+    // has passed, and retention may have deleted its manifest since.
     const base = { owner: `object ${checkpoint.name}`, index: checkpoint.index };
     const throughIndex = error === undefined ? replay.point.index : Number.POSITIVE_INFINITY;
     const doubt = await assessPoint(plan.chosen, { base, throughIndex });

@@ -55,7 +55,9 @@ const pollMsMax = 750;
 const checkMs = 1_000;
 /** How long a gap in the archive is tolerated: a checkpoint can appear before its segments, and a listing can miss a new object. */
 const gapTimeoutMs = 3_000;
-/** How long a warning is reported after a promotion was requested, so that the member which serves that request sees it. */
+/**
+ * How long a warning is reported after a promotion was requested, so that the member which serves that request sees it.
+ */
 const warningReportMs = 5_000;
 
 /** Copies the primary's archive into the replica for one term of leadership, from `run` to `stop`. */
@@ -183,7 +185,10 @@ export class ArchiveFollower {
     return checkpoints.filter(({ index, revision }) => index >= this.#index && revision >= revisionMin);
   }
 
-  /** Looks for the warnings that a restore of the replica's state would print. Only an operator can decide to promote in spite of them. */
+  /**
+   * Looks for the warnings that a restore of the replica's state would print. Only an operator can decide to promote in
+   * spite of them.
+   */
   async #findWarnings(primary: PrimaryWatch): Promise<void> {
     const { machine, clock } = this.#parts;
     const position = required(machine.record?.position, "a following replica has a position");
@@ -193,7 +198,9 @@ export class ArchiveFollower {
     this.#isPromotionRequested = false;
   }
 
-  /** Replaces a state that is in doubt with a checkpoint. Throws the doubt if there is none that the replica can use. */
+  /**
+   * Replaces a state that is in doubt with a checkpoint. Throws the doubt if there is none that the replica can use.
+   */
   async #resolve(primary: PrimaryWatch, doubt: Error): Promise<void> {
     const head = primary.successor() ?? primary;
     try {

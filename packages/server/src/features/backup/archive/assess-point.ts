@@ -1,10 +1,10 @@
 /**
- * The one assessment of a restore point, for every reader of the archive and for the uploader. It decides whether a state may have
- * changes from the other side of a split cluster.
+ * The one assessment of a restore point, for every reader of the archive and for the uploader. It decides whether a
+ * state may have changes from the other side of a split cluster.
  *
- * Segments overlap after a leader change, and their common entries are then equal. If both sides of a split have uploaded, they
- * differ. The timeline belongs to the writer of its newest heartbeat, and is *settled* as far as that writer's segments reach.
- * A point is in doubt if:
+ * Segments overlap after a leader change, and their common entries are then equal. If both sides of a split have
+ * uploaded, they differ. The timeline belongs to the writer of its newest heartbeat, and is *settled* as far as that
+ * writer's segments reach. A point is in doubt if:
  *
  * 1. a segment has another entry than the last one of the state that it starts from,
  * 2. a replay from that state would have to choose between two segments, or
@@ -24,7 +24,9 @@ export interface PointSource {
   readonly heartbeat?: Heartbeat | undefined;
   /** The segments to compare, in listing order. Default: a new listing. */
   readonly segments?: readonly SegmentInfo[];
-  /** The comparisons that found no difference. A caller that keeps this set between assessments downloads nothing twice. */
+  /**
+   * The comparisons that found no difference. A caller that keeps this set between assessments downloads nothing twice.
+   */
   readonly agreed?: Set<string>;
   /** Whether a damaged segment after the base is an error. By default it is left out, as in a replay. */
   readonly isStrict?: boolean;
@@ -58,7 +60,10 @@ interface Evidence extends PointSource {
   read(segment: SegmentInfo): Promise<Segment | undefined>;
 }
 
-/** Returns the earliest doubt about a point, or undefined if it can be used. Rejects if the manifest of its base cannot be read. */
+/**
+ * Returns the earliest doubt about a point, or undefined if it can be used. Rejects if the manifest of its base cannot
+ * be read.
+ */
 export async function assessPoint(source: PointSource, point: RestorePoint): Promise<Doubt | undefined> {
   const { base, throughIndex = base.index } = point;
   // Every history begins with the empty store.
@@ -77,8 +82,8 @@ export async function assessPoint(source: PointSource, point: RestorePoint): Pro
 }
 
 /**
- * Passes the first of `checkpoints` that is not in doubt to `load`, and goes on to the next one if either step finds damage. Returns
- * what was loaded, if anything, and the reason why the first checkpoint was skipped.
+ * Passes the first of `checkpoints` that is not in doubt to `load`, and goes on to the next one if either step finds
+ * damage. Returns what was loaded, if anything, and the reason why the first checkpoint was skipped.
  */
 export async function loadFirstUsable<Loaded>(
   source: PointSource,
@@ -111,7 +116,10 @@ async function evidenceOf(source: PointSource, baseIndex: number): Promise<Evide
   return { timeline, heartbeat, segments, agreed, read };
 }
 
-/** Compares an entry with the segments that hold or continue its index. Reports whether one has it, and whether one has another. */
+/**
+ * Compares an entry with the segments that hold or continue its index. Reports whether one has it, and whether one has
+ * another.
+ */
 async function compareEntry({ segments, agreed, read }: Evidence, { owner, index, fingerprint }: LastEntry) {
   const related = fingerprint ? segments.filter((one) => one.firstIndex - 1 <= index && index <= one.index) : [];
 
@@ -132,8 +140,9 @@ async function compareEntry({ segments, agreed, read }: Evidence, { owner, index
 }
 
 /**
- * Returns the earliest difference between two segments that a replay after `afterIndex` would meet. Downloads only the overlapping
- * segments that can affect it. One that ends exactly at `afterIndex` counts, because it can contradict one that continues from there.
+ * Returns the earliest difference between two segments that a replay after `afterIndex` would meet. Downloads only the
+ * overlapping segments that can affect it. One that ends exactly at `afterIndex` counts, because it can contradict one
+ * that continues from there.
  */
 async function compareSegments(
   { segments, agreed, read }: Evidence,
@@ -159,7 +168,10 @@ async function compareSegments(
   return doubt;
 }
 
-/** Returns a disagreement beyond the settled part of the timeline that puts the state at `index` in doubt, if there is one. */
+/**
+ * Returns a disagreement beyond the settled part of the timeline that puts the state at `index` in doubt, if there is
+ * one.
+ */
 async function unsettledSplit(evidence: Evidence, index: number): Promise<Doubt | undefined> {
   const { heartbeat } = evidence;
   const completeIndex = completeIndexOf(heartbeat);
@@ -169,7 +181,8 @@ async function unsettledSplit(evidence: Evidence, index: number): Promise<Doubt 
   const settledIndex = uploader.isArchived ? heartbeat.applied.index : completeIndex;
   if (index <= settledIndex) return undefined;
 
-  // Two segments show where the histories part. Those that end at the settled index count, because either may be continued.
+  // Two segments show where the histories part. Those that end at the settled index count, because either may be
+  // continued.
   const range = { afterIndex: settledIndex - 1, throughIndex: Number.POSITIVE_INFINITY };
   const difference = await compareSegments(evidence, range);
   if (difference !== undefined) {
@@ -216,7 +229,10 @@ async function lastEntryOf(timeline: Timeline, checkpoint: CheckpointInfo): Prom
   return { owner: `object ${checkpoint.name}`, index: checkpoint.index, fingerprint };
 }
 
-/** Returns the index up to which the heartbeat's writer has archived its entries; infinity if no uploader has written one. */
+/**
+ * Returns the index up to which the heartbeat's writer has archived its entries; infinity if no uploader has written
+ * one.
+ */
 function completeIndexOf(heartbeat: Heartbeat | undefined): number {
   return heartbeat?.keyId === undefined ? Number.POSITIVE_INFINITY : heartbeat.complete.index;
 }

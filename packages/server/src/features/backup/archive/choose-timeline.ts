@@ -105,7 +105,9 @@ function describeStanding(one: TimelineOverview, all: readonly TimelineOverview[
   return `${standingOf(one, all)}${origin}${uploader}, complete until ${new Date(one.completeAtMs).toISOString()}`;
 }
 
-/** Returns warnings that the default timeline, `chosen`, may be the wrong one, for a reader that has named no timeline. */
+/**
+ * Returns warnings that the default timeline, `chosen`, may be the wrong one, for a reader that has named no timeline.
+ */
 export function warningsAboutDefault(chosen: TimelineOverview, all: readonly TimelineOverview[]): string[] {
   const { timeline, completeAtMs, parent } = chosen;
   const warnings: string[] = [];

@@ -51,7 +51,9 @@ export interface Heartbeat {
   readonly notice?: string | undefined;
   /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
-  /** Where the uploader runs, as `host:/data/dir`, for operators only. Undefined if it is unknown, as up to release 1.2. */
+  /**
+   * Where the uploader runs, as `host:/data/dir`, for operators only. Undefined if it is unknown, as up to release 1.2.
+   */
   readonly uploader?: string | undefined;
   /**
    * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to recognize its

@@ -1,4 +1,7 @@
-/** The histories of an archive as an operator sees them, one for each timeline, and the choice of the default. It needs no key. */
+/**
+ * The histories of an archive as an operator sees them, one for each timeline, and the choice of the default. It needs
+ * no key.
+ */
 import type { ObjectStore } from "../../../ports/index.ts";
 import { ArchiveError } from "./archive-error.ts";
 import type { TimelineParent } from "./checkpoint.ts";
@@ -19,7 +22,10 @@ export interface ArchivedHistory {
   readonly completeAtMs: number;
   /** Whether the timeline has a snapshot yet. */
   readonly isRestorable: boolean;
-  /** Why the timeline began, its last uploader as `host:/data/dir`, and the ID of its newest key, if its heartbeats record them. */
+  /**
+   * Why the timeline began, its last uploader as `host:/data/dir`, and the ID of its newest key, if its heartbeats
+   * record them.
+   */
   readonly reason: TimelineReason | undefined;
   readonly uploader: string | undefined;
   readonly keyId: string | undefined;
@@ -32,8 +38,9 @@ export async function listHistories(store: ObjectStore): Promise<ArchivedHistory
 }
 
 /**
- * Makes the timeline with this path or ID supersede all others that exist now, and returns the histories afterwards. Without
- * `timeline`, it confirms the present default. Throws an `ArchiveError` if the timeline has not become the default.
+ * Makes the timeline with this path or ID supersede all others that exist now, and returns the histories afterwards.
+ * Without `timeline`, it confirms the present default. Throws an `ArchiveError` if the timeline has not become the
+ * default.
  */
 export async function makeDefault(store: ObjectStore, timeline: string | undefined): Promise<ArchivedHistory[]> {
   const all = await listTimelines(store);

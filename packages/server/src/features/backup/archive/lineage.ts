@@ -150,8 +150,8 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
 }
 
 /**
- * Returns whether a cluster was bootstrapped without data although the archive had a history, which `other` holds or continues.
- * That happens when the machines of a lost cluster are provisioned again before anybody has restored.
+ * Returns whether a cluster was bootstrapped without data although the archive had a history, which `other` holds or
+ * continues. That happens when the machines of a lost cluster are provisioned again before anybody has restored.
  */
 function isEmptyBeside(
   one: TimelineOverview,

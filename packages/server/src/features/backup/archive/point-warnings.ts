@@ -1,6 +1,6 @@
 /**
- * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. A restore and `verify` print
- * them, and a promotion needs `--force`.
+ * Finds the reasons why a point that is not in doubt may still not be the one that the operator wants. A restore and
+ * `verify` print them, and a promotion needs `--force`.
  */
 import { describePoint } from "./archive-error.ts";
 import { assessPoint } from "./assess-point.ts";
@@ -32,8 +32,9 @@ function missingEnd({ timeline, heartbeat, end }: TimelineOverview, point: Posit
 }
 
 /**
- * Reports a copy of the cluster that found another history in the timeline, and left it. That copy is a side branch only because it
- * started second, which production does if its clone boots faster. An operator's choice ends the warning.
+ * Reports a copy of the cluster that found another history in the timeline, and left it. That copy is a side branch
+ * only because it started second, which production does if its clone boots faster. An operator's choice ends the
+ * warning.
  */
 function divergedCopy({ chosen, all }: TimelineChoice): string | undefined {
   // A new key or a quorum recovery starts a timeline, but does not say which copy is production.
@@ -67,8 +68,8 @@ function describeEnd({ timeline, end, heartbeat }: TimelineOverview): string {
 }
 
 /**
- * Reports a split shortly before `point`, even a settled one: the side that kept the timeline may be a clone. The search starts at
- * the newest checkpoint that is `recentSplitMs` older, or else at the oldest.
+ * Reports a split shortly before `point`, even a settled one: the side that kept the timeline may be a clone. The
+ * search starts at the newest checkpoint that is `recentSplitMs` older, or else at the oldest.
  */
 async function recentSplit({ timeline, checkpoints }: TimelineOverview, point: Position): Promise<string | undefined> {
   const earlier = checkpoints.filter(({ index }) => index < point.index);

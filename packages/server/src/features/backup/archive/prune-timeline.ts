@@ -13,7 +13,10 @@ import type { Timeline } from "./timeline.ts";
 
 /** The age at which a checkpoint upload that still has no manifest is considered failed. */
 const uploadMsMax = 24 * 3_600_000;
-/** The number of segments with which a checkpoint is compared before older ones are deleted. The uploader's own is among them. */
+/**
+ * The number of segments with which a checkpoint is compared before older ones are deleted. The uploader's own is among
+ * them.
+ */
 const comparedMax = 1_000;
 
 /** The retention window, and the uploads that are known to have failed. */

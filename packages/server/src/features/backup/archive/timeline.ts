@@ -79,7 +79,10 @@ export class Timeline {
     }
   }
 
-  /** Returns what `segments` yields, up to `countMax`. A long segment is listed far from its first entry, so a comparison needs many. */
+  /**
+   * Returns what `segments` yields, up to `countMax`. A long segment is listed far from its first entry, so a
+   * comparison needs many.
+   */
   async listSegments(index: number, countMax = Number.POSITIVE_INFINITY): Promise<SegmentInfo[]> {
     const found: SegmentInfo[] = [];
     for await (const segment of this.segments(index)) {
