@@ -165,7 +165,9 @@ class Scenario {
   }
 
   #isolation(): FaultSpec {
-    const forMs = 200 + this.#random.below(3_000);
+    // A few last longer than the timeout of a request.
+    const drawnMs = this.#random.below(3_000);
+    const forMs = drawnMs < 200 ? 8_000 : drawnMs;
     return { kind: "isolate", direction: this.#pick("both", "both", "in", "out"), forMs };
   }
 

@@ -12,6 +12,8 @@ import type { World } from "./world.ts";
 const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster;
 const answerMs = 8_000;
 const retryMs = 300;
+/** The time in which a removed member finishes its requests and exits. */
+const departureMs = 1_200;
 const unknownId = 1n;
 /** The time allowed for a corrupted host to start or fail. */
 const damageMs = 2_000;
@@ -94,7 +96,7 @@ export class Operator {
 
   async #place(index: number, { stays, asLearner }: Placing): Promise<void> {
     const host = this.#parts.hosts[index]!;
-    if (host.wanted) await this.#remove(index);
+    if (host.wanted) await this.#remove(index, { isThroughAny: asLearner });
     host.retire();
     if (!stays) return;
     await this.#add(index, asLearner);
@@ -106,13 +108,15 @@ export class Operator {
     while (host.life?.serving !== true) await this.#retry();
   }
 
-  async #remove(index: number): Promise<void> {
+  /** Removes a host's member. With `isThroughAny`, the member may get the request itself, and has time to leave. */
+  async #remove(index: number, { isThroughAny }: { isThroughAny: boolean }): Promise<void> {
     for (;;) {
       const members = await this.#list(index, true);
       if (members !== undefined && this.#memberOf(members, index) === undefined) return;
       const id = members && this.#memberOf(members, index)?.id;
-      if (id !== undefined && (await this.#call(MemberRemove, { id }, index)) !== undefined) {
+      if (id !== undefined && (await this.#call(MemberRemove, { id }, isThroughAny ? -1 : index)) !== undefined) {
         this.#removed.add(id);
+        if (isThroughAny) await this.#retry(departureMs);
         return;
       }
       await this.#retry();
@@ -150,8 +154,8 @@ export class Operator {
     return members.find(({ id, peerUrls }) => peerUrls[0] === Network.urlOf(index) && !this.#removed.has(id));
   }
 
-  #retry(): Promise<void> {
-    return new Promise((resolve) => this.#parts.world.clock.setTimer(retryMs, resolve));
+  #retry(afterMs = retryMs): Promise<void> {
+    return new Promise((resolve) => this.#parts.world.clock.setTimer(afterMs, resolve));
   }
 
   /** Sends one request to the next listening host in round-robin order, skipping host `about`. Returns undefined on error or timeout. */
