@@ -7,4 +7,5 @@ export { type Survival, survivals } from "./fake-file.ts";
 export { LifeClock } from "./life-clock.ts";
 export { LonelyNetwork } from "./lonely-network.ts";
 export { MemoryWitnessStore, type WitnessOperation } from "./memory-witness-store.ts";
+export { RecordedLog } from "./recorded-log.ts";
 export { RecordedMetrics } from "./recorded-metrics.ts";
