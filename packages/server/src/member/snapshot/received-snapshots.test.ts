@@ -1,0 +1,130 @@
+// Tests when the content of a received snapshot is kept, and when it is removed.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { emptyConfState, MessageType, newMessage, noBytes, type Snapshot } from "@etcd-ts/raft";
+import { buckets, type Replacements } from "../../ports/index.ts";
+import { FakeClock, FakeDisk, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { writeApplied } from "../../state/mvcc/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
+import { SnapshotInbox } from "./snapshot-inbox.ts";
+import { encodeContent } from "./store-content.ts";
+
+const key = Uint8Array.of(1);
+const snapshotAt = (index: number): Snapshot => ({
+  data: noBytes,
+  metadata: { index, term: 2, confState: emptyConfState() },
+});
+const nameAt = (index: number) => `0000000000000002-${index.toString(16).padStart(16, "0")}`;
+
+async function* content(): AsyncGenerator<Uint8Array> {
+  const source = new MemoryBackend();
+  source.put(buckets.lease, key, key);
+  await source.commit();
+  yield* encodeContent(source.view());
+}
+
+function fixture(replacements?: Replacements) {
+  const disk = new FakeDisk({ random: new SeededRandom(1) });
+  disk.place("snap/other", noBytes);
+  const log = new RecordedLog();
+  const metrics = new RecordedMetrics();
+  const inbox = new SnapshotInbox({ disk, log, clock: new FakeClock(), metrics, dir: "snap", replacements });
+
+  const store = { appliedIndex: 0 };
+  const exchange = new SnapshotExchange({
+    inbox,
+    log,
+    state: { store },
+    step() {},
+  } as unknown as SnapshotExchangeParts);
+  const receive = (index: number) =>
+    exchange.receive({ ...newMessage(MessageType.snap, 1n), snapshot: snapshotAt(index) }, content());
+  const kept = async () =>
+    (await disk.readdir("snap")).filter((name) => name !== "other").map((name) => Number.parseInt(name.slice(17), 16));
+  return { disk, log, metrics, inbox, store, exchange, receive, kept };
+}
+
+test("snapshots that the log has overtaken are removed with the first backend commit beyond the newest", async () => {
+  const { store, exchange, receive, kept } = fixture();
+  const keptAt = async (appliedIndex: number) => {
+    store.appliedIndex = appliedIndex;
+    exchange.storeCommitted();
+    await drainMicrotasks();
+    return kept();
+  };
+  await receive(30);
+  await receive(20);
+
+  assert.deepEqual([await keptAt(29), await keptAt(30)], [[20, 30], []]);
+});
+
+test("a failure to remove an overtaken snapshot is logged, and not repeated with every commit", async (t) => {
+  const { log, inbox, store, exchange, receive } = fixture();
+  await receive(20);
+  t.mock.method(inbox, "forgetUpTo", () => Promise.reject("EIO"));
+  store.appliedIndex = 20;
+  exchange.storeCommitted();
+  exchange.storeCommitted();
+  await drainMicrotasks();
+
+  assert.deepEqual(log.take(), [["warn: failed to remove the content of a snapshot", { error: "EIO" }]]);
+});
+
+test("a snapshot message without a snapshot is refused", async () => {
+  await assert.rejects(fixture().exchange.receive(newMessage(MessageType.snap, 1n), content()), /without a snapshot/);
+});
+
+test("installing a snapshot removes it and the older ones, but keeps a newer one", async () => {
+  const { log, metrics, inbox, receive, kept } = fixture();
+  for (const index of [10, 20, 30]) await receive(index);
+  const backend = new MemoryBackend();
+  await inbox.install(snapshotAt(20), backend);
+
+  assert.deepEqual([await kept(), backend.get(buckets.lease, key)], [[30], key]);
+  assert.deepEqual(log.take(), [["info: applied snapshot", { "snapshot-index": 20, "snapshot-term": 2 }]]);
+  assert.equal(metrics.value("etcd_snap_db_save_total_duration_seconds"), 3);
+});
+
+test("a start completes an installation only if the store is behind the log's snapshot, and removes all content", async () => {
+  for (const [storeIndex, logIndex, isInstalled] of [
+    [19, 20, true],
+    [20, 20, false],
+    [19, 21, false],
+  ] as const) {
+    const { disk, log, inbox, receive } = fixture();
+    await receive(20);
+    const backend = new MemoryBackend();
+    writeApplied(backend, { index: storeIndex, term: 2 });
+    await backend.commit();
+    await inbox.complete(snapshotAt(logIndex), backend);
+
+    assert.deepEqual(
+      [backend.get(buckets.lease, key) !== undefined, await disk.readdir("snap")],
+      [isInstalled, ["other"]],
+    );
+    assert.deepEqual(
+      log.take(/completing the installation/).map(([, fields]) => fields),
+      isInstalled ? [{ "snapshot-index": 20 }] : [],
+    );
+  }
+});
+
+test("a backend that builds replacement stores gets the content instead of a file", async () => {
+  const names = new Set(["other"]);
+  const installed: string[] = [];
+  const { inbox, receive, kept } = fixture({
+    names: async () => [...names],
+    write: async (name) => void names.add(name),
+    install: async (name) => void installed.push(name),
+    remove: async (name) => void names.delete(name),
+  });
+  for (const index of [10, 20, 30]) await receive(index);
+  assert.deepEqual(await kept(), []);
+
+  await inbox.install(snapshotAt(20), new MemoryBackend());
+  assert.deepEqual([...names], ["other", nameAt(30)]);
+  await inbox.complete(snapshotAt(30), new MemoryBackend());
+  assert.deepEqual([installed, names.size], [[nameAt(20), nameAt(30)], 0]);
+});

@@ -1,0 +1,121 @@
+// Tests which entries a forced start keeps and which changes it appends, on logs that are built by hand.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ConfChangeType, type Entry, noBytes } from "@etcd-ts/raft";
+import { RecordedLog } from "../../ports/testing/index.ts";
+import { decodeCommittedChange } from "../../state/apply/index.ts";
+import { generationConfChange, witnessConfChange } from "../../state/membership/index.ts";
+import type { Wal, WalBatch } from "../../storage/wal/index.ts";
+import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { type ForcedStart, forceNewCluster } from "./force-new-cluster.ts";
+
+const terms = { id: 7n, loss: "unknown", keepsWholeLog: false } as const;
+const removal = (nodeId: bigint) => changeEntry({ type: ConfChangeType.removeNode, nodeId, context: noBytes });
+const setWitness = changeEntry(witnessConfChange({ type: "set", id: 9n, url: "file:///witness", onlyFirst: false }));
+const removeWitness = changeEntry(witnessConfChange({ type: "remove" }));
+
+function describeChange(entry: Entry): string {
+  const { generation, witness, raft } = decodeCommittedChange(entry);
+  if (generation !== undefined) return `generation after ${generation.index}, commit ${generation.commit}`;
+  if (witness !== undefined) return `${witness.change.type} witness`;
+  return `${["add", "remove", "update"][raft.changes[0]!.type]} ${raft.changes[0]!.nodeId}`;
+}
+
+/** Forces member 1, whose entries follow index 10. Returns the changes that it appends, and its log lines. */
+async function force(
+  entries: readonly Entry[],
+  log: Parameters<typeof raftLogOf>[1] = {},
+  start: Partial<ForcedStart> = {},
+) {
+  const logger = new RecordedLog();
+  const changes: string[] = [];
+  const append = (batch: WalBatch, done: () => void) => {
+    assert.equal(batch.mustSync, true);
+    changes.push(...(batch.entries as Entry[]).map(describeChange));
+    done();
+  };
+
+  const storage = {
+    identity: { memberId: 1n, clusterId: 0xcn },
+    raftLog: raftLogOf(entries, log),
+    wal: { append } as Wal,
+  };
+  await forceNewCluster({
+    storage,
+    terms,
+    members: [],
+    appliedIndex: 10,
+    peerUrls: ["http://m1:2380"],
+    log: logger,
+    ...start,
+  });
+  return { changes, lines: logger.take() };
+}
+
+test("one of three voters discards its uncommitted entries, and logs how many", async () => {
+  const { changes, lines } = await force([emptyEntry, emptyEntry, emptyEntry], { commit: 11 });
+
+  assert.deepEqual(changes, ["generation after 11, commit 11", "remove 2", "remove 3"]);
+  assert.deepEqual(lines, [
+    ["info: discarding uncommitted WAL entries", { "commit-index": 11, "number-of-discarded-entries": 2 }],
+    ["info: forcing restart member", { "cluster-id": "c", "local-member-id": "1", "commit-index": 14 }],
+  ]);
+  assert.equal((await force([])).lines.length, 1);
+});
+
+test("uncommitted entries are kept on request, by one of two voters, and where a witness may have committed them", async () => {
+  const kept = "generation after 11, commit 10";
+
+  assert.equal((await force([emptyEntry], {}, { terms: { ...terms, keepsWholeLog: true } })).changes[0], kept);
+  assert.equal((await force([emptyEntry], { voters: [1n, 2n] })).changes[0], kept);
+  assert.deepEqual((await force([emptyEntry], {}, { hasWitness: true })).changes.slice(0, 2), [kept, "remove witness"]);
+});
+
+test("an uncommitted removal of the member itself ends the kept entries, but that of another member does not", async () => {
+  const pair = { voters: [1n, 2n] };
+  assert.deepEqual((await force([removal(1n), emptyEntry], pair)).changes, [
+    "generation after 10, commit 10",
+    "remove 2",
+  ]);
+  assert.deepEqual((await force([removal(2n)], pair)).changes, []);
+});
+
+test("a change of the witness in the log counts only if the store has not applied it", async () => {
+  const removesWitness = async (entry: Entry, start: Partial<ForcedStart>) =>
+    (await force([entry], { commit: 11 }, start)).changes.includes("remove witness");
+
+  assert.equal(await removesWitness(setWitness, {}), true);
+  assert.equal(await removesWitness(setWitness, { appliedIndex: 11 }), false);
+  assert.equal(await removesWitness(removeWitness, { hasWitness: true }), false);
+});
+
+test("a repeated attempt neither begins its generation nor removes a member again", async () => {
+  const generation = (id: bigint) =>
+    changeEntry(
+      generationConfChange({
+        id,
+        index: 10,
+        term: 1,
+        commit: 10,
+        loss: "unknown",
+        survivorId: 1n,
+        survivorAddress: 1n,
+      }),
+    );
+
+  assert.deepEqual((await force([generation(7n), removal(2n)], { commit: 12 })).changes, ["remove 3"]);
+  assert.equal((await force([generation(6n), removal(2n)], { commit: 12 })).changes.length, 2);
+});
+
+test("a member that its log does not know adds itself first, and gets its URLs after all others are removed", async () => {
+  const { changes } = await force([emptyEntry], { voters: [3n] }, { members: [memberOf(4n), memberOf(2n)] });
+  assert.deepEqual(changes, [
+    "generation after 10, commit 10",
+    "add 1",
+    "remove 2",
+    "remove 3",
+    "remove 4",
+    "update 1",
+  ]);
+});
