@@ -1,10 +1,11 @@
 // The benchmarks of `npm run bench -- NAME` and the suites of `npm run suite -- NAME`.
 // Options that are not listed here are described in the program's own file.
 
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { runInNamespaces } from "./in-namespaces.mjs";
-import { build, install, root } from "./setup.mjs";
+import { build, install, root, testFiles, testFolders } from "./setup.mjs";
+import { kindOf, quickKinds } from "./test-kinds.mjs";
 
 const etcd = join(root, "bin/etcd");
 
@@ -33,6 +34,12 @@ function script(name) {
     process.argv.splice(1, process.argv.length, path, ...args);
     await import(pathToFileURL(path));
   };
+}
+
+/** Returns the compiled files that `npm test` runs, relative to the repository's root. */
+function quickTests() {
+  const files = testFiles(testFolders()).filter((file) => quickKinds.includes(kindOf(file)));
+  return files.map((file) => relative(root, file));
 }
 
 /** The benchmarks and test suites that scripts/run.mjs can run, by kind and name. */
@@ -87,6 +94,7 @@ export const programs = {
     kubernetes: compiled("test/dist/kubernetes/run.js"),
     large: compiled("test/dist/large/run.js"),
     limits: compiled("test/dist/large/limits.js"),
+    mutants: compiled("test/dist/mutants/main.js", ({ main }, args) => main(args, { root, testFiles: quickTests() })),
     properties: script("properties.mjs"),
     seeds: compiled("test/dist/seeds/run.js"),
     "self-management": compiled("test/dist/self-management/run.js"),

@@ -1,0 +1,7 @@
+/** The mutants that no test can catch, by ID, each with the reason. The README defines what counts as equivalent. */
+export const equivalents: Readonly<Record<string, string>> = {
+  // packages/raft
+  "895e849384": "fittingEnd: without the shortcut, the loop finds that everything fits an infinite limit",
+  "9b8ca0022d": "continueLeading: without a transfer, the statement sets the transferee to what it is already",
+  "9e9c39f486": "tickWitness: a follower has no votes, so seekCastingVote returns at once",
+};
