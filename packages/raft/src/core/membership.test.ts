@@ -130,6 +130,11 @@ test("an impossible change or a contradictory stored membership is fatal", () =>
   const { raw } = new ScriptedNode({ members: { voters: [1n] } });
   assert.throws(() => raw.applyConfChange(changeOf("removeNode", 1n)), /membership of 1: removed all voters/);
 
+  assert.throws(
+    () => new ScriptedNode({ members: joint }).raw.applyConfChange(addFour),
+    /can't apply simple config change in joint/,
+  );
+
   assert.throws(() => new ScriptedNode({ members: { learners: [2n] } }), /2 is a learner and a voter/);
   assert.throws(() => new ScriptedNode({ members: { learnersNext: [4n] } }), /4 is to become a learner, but is no/);
   assert.throws(() => new ScriptedNode({ members: { autoLeave: true } }), /only a joint config can be left/);

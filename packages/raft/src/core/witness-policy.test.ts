@@ -252,3 +252,17 @@ test("half of the voters accept only the membership changes that they can commit
   assert.deepEqual([changeOf("addNode", 3n), changeOf("updateNode", 0n), asV2].map(resultOf), Array(3).fill("dropped"));
   assert.equal(released().raw.proposeConfChange(changeOf("updateNode", 0n)), "accepted");
 });
+
+test("a majority counts as healthy until it has lagged for more than half an election timeout", () => {
+  const resultAfter = (ticks: number) => {
+    const node = released();
+    node.act((raw) => raw.propose(noBytes));
+    for (let tick = 0; tick < ticks; tick++) {
+      node.tick();
+      heartbeatOnly(node);
+    }
+    return node.raw.proposeConfChange(changeOf("updateNode", 0n));
+  };
+
+  assert.deepEqual([resultAfter(6), resultAfter(7)], ["accepted", "dropped"]);
+});

@@ -121,3 +121,7 @@ test("a downgrade ends when every member runs its target", async () => {
     [[["info: the cluster has been downgraded", { "cluster-version": "3.6.0" }]], ["end"]],
   );
 });
+
+test("a member that starts in a cluster that is ready to downgrade explains the next step too", async () => {
+  assert.equal((await fixture("3.6.0", "3.6.0").look()).length, 1);
+});

@@ -104,3 +104,18 @@ test("a snapshot that cannot be written leaves no file", async () => {
   await assert.rejects(exported(host), { code: "ENOSPC" });
   assert.deepEqual(await host.disk.readdir("out"), []);
 });
+
+test("an export closes its file and every view of the store", async (t) => {
+  const host = await crashed();
+  const closed: string[] = [];
+  host.disk = host.disk.killProcess({
+    fault: (operation) => void (operation.kind === "close" && closed.push(operation.path)),
+  });
+  const backend = host.openBackend();
+  const view = backend.view();
+  const close = t.mock.fn();
+  t.mock.method(backend, "view", () => ({ ...view, close }));
+  await exportSnapshot(portsOf(host), { options: { ...baseOptions, path, skipsWal: true }, backend });
+
+  assert.deepEqual([closed, close.mock.callCount()], [[`${path}.part`], 1]);
+});

@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes } from "@etcd-ts/raft";
 import { RecordedLog } from "../../ports/testing/index.ts";
-import { formatId } from "../../state/membership/index.ts";
+import { formatId, parseInitialCluster, type ReadonlyMember } from "../../state/membership/index.ts";
 import { MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { BareHost, put } from "../testing/index.ts";
 import { emptyEntry, raftLogOf } from "../testing/log-entries.ts";
+import { memberOf } from "../testing/scripted-peers.ts";
+import { findPlace } from "./find-place.ts";
 import { checkStoreBehindLog } from "./open-storage.ts";
 
 const snap = "m1.etcd/member/snap";
@@ -112,4 +114,13 @@ test("the initial corruption check runs only if it is enabled, and neither on a 
   assert.equal(await checks(host, {}), 0);
   assert.equal(await checks(host, { initialCorruptCheck: true, forceNewCluster: true }), 0);
   assert.equal(await checks(new BareHost(), { initialCorruptCheck: true }), 0);
+});
+
+test("a joining member does not take the place of a member that has a name or client URLs", () => {
+  const cluster = parseInitialCluster("m1=http://m1:2380");
+  assert.ok(cluster.ok);
+  const isFree = (fields: Partial<ReadonlyMember>) =>
+    findPlace([{ clusterId: 1n, members: [memberOf(1n, fields)] }], { name: "m1", cluster: cluster.value }).ok;
+
+  assert.deepEqual([{ name: "", clientUrls: [] }, { name: "" }, { clientUrls: [] }].map(isFree), [true, false, false]);
 });

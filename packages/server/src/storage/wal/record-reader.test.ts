@@ -87,3 +87,13 @@ test("the first segment may begin with any checksum, and each later one with tha
   });
   assert.equal((await read(segment({ crc: first.crc }).bytes, { reader })).torn, false);
 });
+
+test("a record that begins exactly at the end of the read buffer is read", async () => {
+  const encoder = new RecordEncoder(0);
+  encoder.chainedCrc();
+  encoder.metadata(new Uint8Array(2 ** 20 - encoder.length - 21).fill(1));
+  assert.equal(encoder.length, 2 ** 20);
+
+  encoder.entry(entryOf(1));
+  assert.deepEqual(await read(encoder.bytes()), { offset: encoder.length, torn: false });
+});

@@ -136,3 +136,9 @@ test("a gap in the segments, or no segment that is old enough, is corruption", (
   });
   assert.throws(() => segmentsFrom([], "wal", 0), { found: "none" });
 });
+
+test("a snapshot from the leader beyond the end of the log ends the reading of committed entries", async () => {
+  const { wal, read } = await filled();
+  await wal.saveSnapshot(snapshotAt(8, 2));
+  assert.equal(await read(5, 9), "5/1");
+});

@@ -1,0 +1,82 @@
+// Tests what the link to the witness logs, and when it starts a new epoch.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { noBytes, type WitnessRequest } from "@etcd-ts/raft";
+import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
+import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { WitnessLink, type WitnessLinkParts } from "./witness-link.ts";
+
+const hold: WitnessRequest = { type: "hold", from: 1n, epoch: 4, term: 2, sequence: 1, supporters: [] };
+
+function fixture() {
+  const clock = new FakeClock();
+  const log = new RecordedLog();
+  const state = { witnessRole: "none", isLeader: true, proposals: 0, ask: (_request: WitnessRequest) => {} };
+  const membership = { witness: { id: 0xan, url: "file:///witness", epoch: 4 }, voters: [1n, 2n] };
+  const raft = Object.assign(state, {
+    onWitnessRequest: (ask: typeof state.ask) => Object.assign(state, { ask }),
+    reportWitness() {},
+  });
+  const parts = {
+    raft,
+    membership,
+    clock,
+    log,
+    electionMs: 1000,
+    isLeader: () => state.isLeader,
+    configure: async () => state.proposals++,
+  };
+  return { link: new WitnessLink(parts as unknown as WitnessLinkParts), clock, log, state, membership };
+}
+
+test("only the first failure of a series of witness requests is logged", async () => {
+  const { link, clock, log, state } = fixture();
+  const errorsAfter = async (update?: () => Promise<Uint8Array>) => {
+    if (update !== undefined) link.connect(update);
+    state.ask(hold);
+    await drainMicrotasks();
+    clock.advance(3000);
+    return log
+      .take(/^warn: request to the witness failed/)
+      .map(([, fields]) => `${fields?.["request"]}: ${fields?.["error"]}`);
+  };
+
+  assert.deepEqual(
+    [await errorsAfter(), await errorsAfter()],
+    [["hold: this member has no client for the witness"], []],
+  );
+  assert.deepEqual(await errorsAfter(async () => noBytes), []);
+  assert.deepEqual(await errorsAfter(() => new Promise(() => {})), ["hold: the request timed out"]);
+});
+
+test("holding and releasing the witness are logged once each", () => {
+  const { link, log, state } = fixture();
+  for (const role of ["none", "recovering", "holding", "holding", "released", "released"]) {
+    state.witnessRole = role;
+    link.tick();
+  }
+
+  assert.deepEqual(log.take(), [
+    ["warn: degraded: committing with the witness and only half of the voters", { "witness-id": "a" }],
+    ["info: the witness is ready: either half of the voters may fail", { "witness-id": "a" }],
+  ]);
+});
+
+test("only the leader of an even number of voters proposes a missing epoch, one proposal at a time", async () => {
+  const { link, state, membership } = fixture();
+  const proposalsWith = async (epoch: number, voters: number, isLeader: boolean) => {
+    membership.witness.epoch = epoch;
+    membership.voters.length = voters;
+    Object.assign(state, { isLeader, proposals: 0 });
+    link.tick();
+    link.tick();
+    await drainMicrotasks();
+    return state.proposals;
+  };
+
+  assert.deepEqual(
+    [await proposalsWith(4, 2, true), await proposalsWith(0, 3, true), await proposalsWith(0, 2, false)],
+    [0, 0, 0],
+  );
+  assert.deepEqual([await proposalsWith(0, 2, true), await proposalsWith(0, 4, true)], [1, 1]);
+});

@@ -1,0 +1,147 @@
+// Tests the exact limits of the proposer, the commit scheduler and the quota's usage.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type EtcdError, etcdError } from "@etcd-ts/proto";
+import { FakeClock } from "../../ports/testing/index.ts";
+import { Lifetime } from "../lifetime.ts";
+import type { Submission } from "../replicated-log.ts";
+import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { CommitScheduler, commitSchedule } from "./commit-scheduler.ts";
+import { type Proposal, Proposer } from "./proposer.ts";
+import { QuotaUsage } from "./quota-usage.ts";
+
+/** Returns a proposer whose entries may have ten bytes. `add` returns the code of an immediate refusal. */
+function proposerOf() {
+  const clock = new FakeClock();
+  const state = { applyLag: 0, writePause: undefined as string | undefined, repeats: 0 };
+  const submissions: Submission[] = [];
+  const observed: unknown[] = [];
+  const outcomes: (Error | undefined)[] = [];
+  const replicatedLog = Object.assign(state, {
+    withNextBatch: (run: () => void) => clock.endOfTurn(run),
+    propose: (_batch: unknown, _term?: number, submission?: Submission) =>
+      submissions.push(submission!) > 0 ? "accepted" : "dropped",
+  });
+  const proposer = new Proposer(
+    {
+      clock,
+      replicatedLog,
+      lifetime: new Lifetime(),
+      leader: { id: 1n },
+      commitScheduler: { overloaded: false },
+      services: state,
+      responseTimes: { observe: (...args) => void observed.push(args) },
+      repeats: { inc: (by = 1) => void Object.assign(state, { repeats: state.repeats + by }) },
+    },
+    { timeoutMs: 1000, countMax: 100, entryBytesMax: 10 },
+  );
+
+  let id = 0n;
+  const add = (sizeBytes: number, fields: Partial<Proposal> = {}) => {
+    const before = outcomes.length;
+    proposer.add({ id: ++id, data: new Uint8Array(sizeBytes), ...fields }, (error) => outcomes.push(error));
+    return (outcomes[before] as EtcdError | undefined)?.code;
+  };
+  return { proposer, clock, state, submissions, observed, outcomes, add };
+}
+
+test("a member's own requests may have 64 KiB, whatever the limit for those of clients", () => {
+  const { add } = proposerOf();
+  assert.deepEqual([add(10, { field: "put" }), add(11, { field: "put" })], [undefined, "requestTooLarge"]);
+
+  for (const field of [
+    "clusterMemberAttrSet",
+    "clusterVersionSet",
+    "downgradeInfoSet",
+    "leaseRevoke",
+    "leaseCheckpoint",
+    "compaction",
+    "alarm",
+  ] as const) {
+    assert.deepEqual([add(65_536, { field }), add(65_537, { field })], [undefined, "requestTooLarge"], field);
+  }
+});
+
+test("proposals are refused beyond 5,000 unapplied entries, and with its reason during a pause of writes", () => {
+  const { add, state, outcomes } = proposerOf();
+  state.applyLag = 5000;
+  assert.equal(add(1), undefined);
+  state.applyLag++;
+  assert.equal(add(1), "requestTooManyRequests");
+
+  Object.assign(state, { applyLag: 0, writePause: "why" });
+  assert.deepEqual([add(1, { field: "authenticate" }), add(1, { field: "put" })], [undefined, "writesPaused"]);
+  assert.deepEqual(outcomes.at(-1), etcdError("writesPaused", { detail: "why" }));
+});
+
+test("a batch is pending while any of its proposals is, and only those that are still awaited are resent", () => {
+  const { proposer, clock, state, submissions, add } = proposerOf();
+  add(1);
+  add(2);
+  add(3, { isAwaited: (isLate) => !isLate });
+  clock.runTurn();
+  const [batch] = submissions as [Submission];
+  const settle = (id: bigint) => proposer.pending.settle(id, { error: undefined, response: undefined });
+
+  settle(1n);
+  assert.deepEqual([batch.isPending(), batch.takeForResend(), state.repeats], [true, [new Uint8Array(2)], 1]);
+  settle(2n);
+  settle(3n);
+  assert.equal(batch.isPending(), false);
+});
+
+test("a lost batch is submitted again, except for the proposals that were bound to a leader's term", () => {
+  const { clock, state, submissions, outcomes, add } = proposerOf();
+  add(1, { term: 2 });
+  add(2);
+  clock.runTurn();
+  for (const submission of submissions.splice(0)) submission.repeat();
+  clock.runTurn();
+
+  assert.deepEqual([outcomes, submissions.length, state.repeats], [[etcdError("leaderChanged")], 1, 1]);
+});
+
+test("a v3 request that times out is recorded as a failure with its latency", () => {
+  const { proposer, clock, observed, add } = proposerOf();
+  clock.advance(500);
+  add(1, { field: "put" });
+  add(1);
+  clock.advance(1000);
+
+  assert.deepEqual([proposer.expire(() => etcdError("timeout")), observed], [2, [["put", false, 1000]]]);
+});
+
+test("writes that are staged during a commit get a commit of their own, and each commit is timed", async () => {
+  for (const stagedBytes of [0, 1]) {
+    const clock = new FakeClock();
+    const seconds: number[] = [];
+    const backend = { stagedBytes, commit: async () => clock.advance(250) };
+    const durationSeconds = { observe: (value: number) => void seconds.push(value) };
+    clock.advance(5000);
+    await new CommitScheduler(
+      { backend, clock, durationSeconds, onCommitted() {}, onFatal() {} },
+      commitSchedule,
+    ).commit();
+
+    clock.advance(commitSchedule.delayMaxMs);
+    await drainMicrotasks();
+    assert.deepEqual([seconds[0], seconds.length], [0.25, 1 + stagedBytes]);
+  }
+});
+
+test("the quota counts used pages and staged writes, without spare pages, and free pages only if the disk is nearly full", () => {
+  const usage = new QuotaUsage({
+    get: () => undefined,
+    put() {},
+    sizeBytes: 1000,
+    sizeInUseBytes: 600,
+    stagedBytes: 20,
+    spareBytes: 100,
+  });
+  assert.equal(usage.bytes, 520);
+
+  usage.discount = (bytes) => bytes / 2;
+  assert.equal(usage.bytes, 260);
+  usage.countsFreePages = true;
+  assert.equal(usage.bytes, 920);
+});

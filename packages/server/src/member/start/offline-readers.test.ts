@@ -1,0 +1,112 @@
+// Tests the decisions of the offline tools that read a member's directory: the export to Go etcd, and the v2 backup.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Request } from "@etcd-ts/proto";
+import { noBytes } from "@etcd-ts/raft";
+import { DiskError } from "../../ports/index.ts";
+import { RecordedMetrics } from "../../ports/testing/index.ts";
+import type { Extension } from "../../state/apply/index.ts";
+import { inspectWal, Wal, WalCorruptionError } from "../../storage/wal/index.ts";
+import { BareHost, baseOptions, put } from "../testing/index.ts";
+import { backUpV2 } from "./back-up-v2.ts";
+import { exportStore } from "./export-store.ts";
+import { versionsIn } from "./plan-start.ts";
+
+const paths = { from: baseOptions, to: { dataDir: "copy", walDir: undefined } };
+const portsOf = ({ clock, disk, log, random }: BareHost) => ({
+  clock,
+  disk,
+  log,
+  random,
+  metrics: new RecordedMetrics(),
+});
+
+/** Returns a host whose running member has written a v3 key and a v2 key, and has committed both to its store. */
+async function running() {
+  const host = new BareHost();
+  const member = await host.start();
+  await put(host, member, "a");
+  await host.done((done) => member.proposeV2(Request.create({ method: "PUT", path: "/1/b" }), done));
+  await host.pass(2000);
+  return { host, member };
+}
+
+function exported(host: BareHost, ...reports: (ReturnType<NonNullable<Extension["export"]>> | undefined)[]) {
+  const extensions = reports.map((report) =>
+    report === undefined ? {} : { export: () => report },
+  ) as unknown as Extension[];
+  return exportStore(
+    { ...portsOf(host), extensions },
+    { options: { ...baseOptions, dropsV2: true }, backend: host.openBackend() },
+  );
+}
+
+test("an export returns the warnings of the extensions that have any", async () => {
+  const { host, member } = await running();
+  await member.stop();
+  assert.deepEqual((await exported(host, undefined, { rejectsWrites: true }, { warning: "lost" })).warnings, ["lost"]);
+});
+
+test("writes that are only in the WAL prevent an export if an extension may reject them", async () => {
+  const { host, member } = await running();
+  await put(host, member, "c");
+  host.disk = host.disk.killProcess();
+
+  await assert.rejects(exported(host, {}, { rejectsWrites: true }), /the store is behind the WAL: start the member/);
+  assert.equal((await exported(host, {})).path, "m1.etcd/member/snap/db");
+});
+
+test("a v2 backup of a running member has only the v2 writes, under a new identity and with new indexes", async () => {
+  const { host } = await running();
+  host.disk.place("copy/unrelated", noBytes);
+  const lastIndex = await backUpV2(portsOf(host), paths);
+
+  const { entries, hardState, metadata } = await inspectWal(host.disk, "copy/member/wal");
+  assert.deepEqual(
+    [entries.map(({ index }) => index), hardState.commit],
+    [Array.from({ length: lastIndex }, (_, i) => i + 1), lastIndex],
+  );
+  assert.ok(entries.some(({ data }) => Request.decode(data).path === "/1/b"));
+  assert.notDeepEqual(metadata, (await inspectWal(host.disk, "m1.etcd/member/wal")).metadata);
+});
+
+test("a v2 backup reads a running member's log up to ten times, but only after errors that its writes can cause", async (t) => {
+  const { host } = await running();
+  const diskError = (code: "ENOENT" | "EIO") => new DiskError(code, { operation: "open", path: "wal" });
+
+  for (const [error, reads] of [
+    [new WalCorruptionError({ file: "wal", offset: 0, expected: "", found: "" }), 10],
+    [diskError("ENOENT"), 10],
+    [diskError("EIO"), 1],
+  ] as const) {
+    const read = t.mock.method(Wal, "read", () => Promise.reject(error));
+    await assert.rejects(backUpV2(portsOf(host), paths), error);
+    assert.equal(read.mock.callCount(), reads);
+    read.mock.restore();
+  }
+});
+
+test("a v2 backup needs a WAL, and creates no lock file in a directory that has none", async () => {
+  await assert.rejects(backUpV2(portsOf(new BareHost()), paths), /no WAL found in m1.etcd\/member\/wal/);
+
+  const { host, member } = await running();
+  await member.stop();
+  await host.disk.remove("m1.etcd/LOCK").catch(() => {});
+  await backUpV2(portsOf(host), paths);
+  assert.equal(await host.disk.stat("m1.etcd/LOCK"), undefined);
+});
+
+test("a /version response needs a server version, and its cluster version may be undecided", () => {
+  const parse = (text: string) => versionsIn(new TextEncoder().encode(text));
+
+  assert.deepEqual(parse('{"etcdserver":"13.16.25-rc","etcdcluster":"3.6.0"}'), {
+    server: "13.16.25-rc",
+    cluster: "3.6.0",
+  });
+  assert.deepEqual(parse('{"etcdserver":"3.6.1","etcdcluster":"not_decided"}'), {
+    server: "3.6.1",
+    cluster: undefined,
+  });
+  for (const text of ["", "{}", '{"etcdserver":"v3.6.1"}', '{"etcdserver":"3.6"}', '{"etcdserver":["3.6.1"]}'])
+    assert.equal(parse(text), undefined);
+});

@@ -1,0 +1,82 @@
+// Tests what opening a WAL does to the space after its last record, and what it reports about a lost or torn end.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { RecordedLog } from "../../ports/testing/index.ts";
+import { readSyncMark } from "./sync-mark.ts";
+import {
+  appended,
+  createWal,
+  entryOf,
+  openWal,
+  segmentNames,
+  walDir,
+  walFakes,
+  walMetadata,
+} from "./testing/wal-fixture.ts";
+
+const tuning = { segmentSizeBytes: 8190 };
+
+/** Returns a closed WAL with two synced entries, of which the second lies between the offsets `start` and `end`. */
+async function written() {
+  const fakes = { ...walFakes(), log: new RecordedLog() };
+  const ends: number[] = [];
+  for (const index of [1, 2]) {
+    const wal = index === 1 ? await createWal(fakes, tuning) : (await openWal(fakes, tuning)).wal;
+    await appended(wal, { entries: [entryOf(index, 1, 1200)] });
+    await wal.close();
+    ends.push((await readSyncMark(fakes.disk, { dir: walDir, metadata: walMetadata }))!.offset);
+  }
+
+  const path = `${walDir}/${(await segmentNames(fakes.disk))[0]}`;
+  const zero = (from: number) => fakes.disk.place(path, fakes.disk.contents(path).slice().fill(0, from));
+  return { fakes, path, zero, start: ends[0]!, end: ends[1]! };
+}
+
+test("a stray byte anywhere in the space after the last record is zeroed", async () => {
+  for (const position of [4096, 4100, 4104, 4108, 8189]) {
+    const { fakes, path, end } = await written();
+    fakes.disk.flip(path, { position, mask: 1 });
+    await openWal(fakes, tuning);
+
+    const rest = fakes.disk.contents(path).slice(end);
+    assert.deepEqual([rest.length, rest.includes(1)], [tuning.segmentSizeBytes - end, false], `${position}`);
+  }
+});
+
+test("a WAL that ends before its sync mark is refused with what is missing", async () => {
+  const { fakes, path, zero, start, end } = await written();
+  const loss = { file: path, offset: start, expected: `synced records up to offset ${end}` };
+
+  zero(2048);
+  await assert.rejects(openWal(fakes, tuning), { ...loss, found: "a damaged or truncated record" });
+  zero(start);
+  await assert.rejects(openWal(fakes, tuning), { ...loss, found: "no more records" });
+});
+
+test("a lost end that is accepted, or a torn record that was never synced, is logged and kept in a copy", async () => {
+  for (const isLost of [true, false]) {
+    const { fakes, path, zero, start } = await written();
+    zero(isLost ? start : 2048);
+    if (!isLost) await fakes.disk.remove(`${walDir}/synced.tmp`);
+    const damaged = fakes.disk.contents(path).slice();
+
+    assert.equal((await openWal(fakes, { ...tuning, acceptsLostEnd: isLost })).entries.length, 1);
+    const text = isLost
+      ? "the end of the WAL is lost; continuing without it"
+      : "repaired a torn record at the end of the WAL";
+    assert.deepEqual(fakes.log.take(), [[`warn: ${text}`, { path, offset: start }]]);
+    assert.deepEqual(fakes.disk.cutPower({ survival: "none" }).contents(`${path}.broken`), damaged);
+  }
+});
+
+test("a WAL is repaired even if there is no room for the copy", async () => {
+  const { fakes, path, zero } = await written();
+  zero(2048);
+  const disk = fakes.disk.killProcess({
+    fault: (one) => (one.kind === "write" && one.path.endsWith(".broken") ? "ENOSPC" : undefined),
+  });
+  await openWal({ ...fakes, disk }, { ...tuning, acceptsLostEnd: true });
+
+  assert.equal(fakes.log.take(/failed to keep a copy/)[0]?.[1]?.["path"], `${path}.broken`);
+  assert.equal(await disk.stat(`${path}.broken`), undefined);
+});
