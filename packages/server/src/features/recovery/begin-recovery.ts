@@ -10,13 +10,12 @@ import { waitMs } from "../../lib/wait.ts";
 import { memberPaths, type RecoveryTerms } from "../../member/index.ts";
 import type { ObjectStore } from "../../ports/index.ts";
 import { type FenceOwner, formatId, type OldWitness, type PendingClaim } from "../../state/membership/index.ts";
-import { fenceText, nonceLimit, readToken, readVoidFences } from "../witness/index.ts";
+import { fenceText, nonceLimit, readToken, readVoidFences, signOfLifeMs } from "../witness/index.ts";
 import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import {
   consultWitness,
   type RecoveryPorts,
   rivalIn,
-  signOfLifeMs,
   targetOf,
   UnfinishedWatchError,
   type WitnessFinding,

@@ -12,6 +12,7 @@ import type { Clock } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import {
   fenceText,
+  signOfLifeMs,
   type WitnessEvidence,
   WitnessFence,
   type WitnessOptions,
@@ -19,8 +20,6 @@ import {
 } from "../witness/index.ts";
 import type { Survivor } from "./survivor.ts";
 
-/** Maximum time that a running member takes to renew its token and read the witness record. It does both every 10 s. */
-export const signOfLifeMs = 15_000;
 const pollMs = 1_000;
 
 /** The I/O interfaces for using a witness from outside the `Witness` feature. */

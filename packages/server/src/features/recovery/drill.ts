@@ -3,8 +3,8 @@
  * `etcdutl recover-quorum` has `--drill` to say which it is, but etcd's `--force-new-cluster` is used for both.
  */
 import type { Clock, Disk } from "../../ports/index.ts";
-import { readToken, tokenPathIn, type WitnessPlace } from "../witness/index.ts";
-import { signOfLifeMs, type WitnessActivity } from "./consult-witness.ts";
+import { readToken, signOfLifeMs, tokenPathIn, type WitnessPlace } from "../witness/index.ts";
+import type { WitnessActivity } from "./consult-witness.ts";
 
 /**
  * Returns whether `--force-new-cluster` at a new address is a drill, because the original cluster may be serving. It is not if the

@@ -13,6 +13,7 @@ import {
   type Claim,
   changeUnlessDegraded,
   checkClaim,
+  checkIntervalMs,
   folderOf,
   showSignOfLife,
   type WitnessPlace,
@@ -22,8 +23,6 @@ import { type WitnessPorts, withPlace } from "./consult-witness.ts";
 import { OriginalWatch } from "./drill.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
 
-/** The interval between checks. It is below `signOfLifeMs`, which is how long a later recovery waits for this cluster to stop. */
-const checkIntervalMs = 10_000;
 /** The delay before a check that continues the work of the previous one. */
 const followUpMs = 1_000;
 /** How long a read may take before the witness counts as unreadable. It is below the timeout of a check by `doctor`. */

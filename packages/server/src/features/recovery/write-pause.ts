@@ -8,8 +8,7 @@
 import type { doctorpb } from "@etcd-ts/proto";
 import { catchUp, type Member, memberPaths, type Service } from "../../member/index.ts";
 import type { OldWitness } from "../../state/membership/index.ts";
-import { changeUnlessDegraded, type FenceAddress, removeTakeovers } from "../witness/index.ts";
-import { signOfLifeMs } from "./consult-witness.ts";
+import { changeUnlessDegraded, type FenceAddress, removeTakeovers, signOfLifeMs } from "../witness/index.ts";
 import type { OldWitnesses } from "./old-witnesses.ts";
 
 const retryMs = 1_000;
@@ -55,7 +54,7 @@ export class WritePause implements Service {
   get problems(): doctorpb.Problem[] {
     const remedy =
       this.#member.leaderId === 0n
-        ? "That takes a majority of the members. If there is none, stop this one, and run etcdutl recover-quorum --accept-data-loss on it"
+        ? "That takes a majority of the members. If there is none, stop this one, and run etcdutl recover --keep this --accept-data-loss on it"
         : "Wait, unless no member can use that witness";
     const message = `writes are paused: ${reason}. ${remedy}`;
     return this.writePause === undefined ? [] : [{ message, command: "", loses: "", isCritical: false }];

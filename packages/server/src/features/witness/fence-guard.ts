@@ -5,6 +5,7 @@
  * Invariant: a voter that has read a fence takes no part in elections, and stops if its cluster still uses that witness and could
  * serve, until an operator overrules the fence.
  */
+
 import { decodeWitnessRecord, type Message } from "@etcd-ts/raft";
 import { catchUp, type Member } from "../../member/index.ts";
 import { formatId } from "../../state/membership/index.ts";
@@ -12,9 +13,7 @@ import { fenceText } from "./fence-files.ts";
 import { survivorName } from "./witness-fence.ts";
 import type { WitnessMonitor } from "./witness-monitor.ts";
 import { isElectionMessage, isMajorityConnected } from "./witness-peers.ts";
-
-/** How long after its last quorum a member still counts as part of it. The members read the fence up to one check (10 s) apart. */
-const quorumMemoryMs = 15_000;
+import { quorumMemoryMs } from "./witness-timing.ts";
 
 /**
  * Acts on the fence for one member. A member that could serve stops and waits for an operator. A minority keeps running, so that it
@@ -79,11 +78,7 @@ export class FenceGuard {
     const survivor = survivorName(member, decodeWitnessRecord(fence)!);
     member.events.superseded.emit({
       code: "fenced",
-      reason:
-        `a quorum recovery on ${survivor} has fenced the witness, so the recovered cluster may be serving; ` +
-        "save this member's keys with etcdutl export, then join that cluster with etcdutl rejoin; or to keep this history, make " +
-        "sure that no recovered member runs again, then run etcdutl rejoin --keep-data if the remaining members are a majority, " +
-        "or else etcdutl recover-quorum --accept-data-loss here (docs/disaster-recovery.md)",
+      reason: `a quorum recovery on ${survivor} has fenced the witness, so the recovered cluster may be serving`,
       loses: "the writes that the recovered member lacks, which are set aside in this data directory",
       mayKeepData: true,
       fence: fenceText(fence),

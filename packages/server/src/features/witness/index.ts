@@ -19,3 +19,4 @@ export { witnessExtension } from "./witness-extension.ts";
 export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";
+export { checkIntervalMs, signOfLifeMs } from "./witness-timing.ts";

@@ -3,6 +3,7 @@
  * the same round trips, which must finish in a fraction of the time that a failover allows, and the other voters must be able to
  * read what it wrote.
  */
+
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../../lib/assert.ts";
 import { type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
@@ -17,9 +18,8 @@ import { survivorName } from "./witness-fence.ts";
 import { connectedVoters } from "./witness-peers.ts";
 import type { WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
+import { checkIntervalMs } from "./witness-timing.ts";
 
-/** The interval between checks of the witness. Each check costs one small write. */
-const checkIntervalMs = 10_000;
 const retryIntervalMs = 2_000;
 
 /** The lower bound of the timeout for an update of the witness record. It applies however short the election timeout is. */
