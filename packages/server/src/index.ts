@@ -113,5 +113,6 @@ export type Member = FullMember;
 
 /** The class of every member, for `instanceof`. */
 export const Member = MemberClass;
+export { describeHistory } from "./features/joining/index.ts";
 export { composeSerial, RevokedSerials, serialOf } from "./lib/revoked-serials.ts";
 export { shellWord } from "./lib/shell-word.ts";

@@ -58,7 +58,7 @@ async function waitingMajority(t: TestContext) {
   const endpoints = members.map(({ clientUrl }) => clientUrl).join();
   const report = await eventually("doctor advises both to rejoin", async () => {
     const { stdout } = await runProgram(bin("etcdctl"), ["--endpoints", endpoints, "doctor", "--skip=fsync"]);
-    return stdout.match(/^ +etcdutl rejoin/gm)?.length === 2 ? stdout : undefined;
+    return stdout.match(/^ +etcdutl recover .* --keep cluster/gm)?.length === 2 ? stdout : undefined;
   });
   return { directory, recovered, waiting, endpoint: majority[0]!.clientUrl, report };
 }
@@ -84,7 +84,8 @@ test("pasting all of doctor's lines saves the history of each waiting member, an
 
 test("doctor's alternative keeps the history of the waiting members", async (t) => {
   const { directory, recovered, waiting, endpoint, report } = await waitingMajority(t);
-  assert.match(report, /# Or instead, which can lose every write that only the other cluster has:/);
+  assert.deepEqual(report.match(/^history [^:]*/gm), ["history on m1, m2", "history on m0"]);
+  assert.match(report, /# Or instead, which can lose every write that the members with this history lack:/);
 
   await recovered.stop();
   await paste(report.match(/(?<=^ {4}# )etcdutl .*/gm)!, directory);

@@ -76,6 +76,20 @@ export interface DataFiles {
    * in this directory.
    */
   rejoin?(dataDir: string, options: { readonly keepsData: boolean }): Promise<{ reason: string; loses: string }>;
+  /** Lists the data that a stopped or waiting member can go on with, or with `keep` carries out that choice. */
+  chooseHistory?(
+    dataDir: string,
+    options: {
+      readonly keep: "this" | "cluster" | "backup" | "copy" | undefined;
+      readonly timeoutMs: number;
+      readonly walDir: string | undefined;
+      readonly backupUrl: string | undefined;
+      readonly keyFile: string | undefined;
+      readonly timeline: string | undefined;
+      readonly acceptsLoss: boolean;
+      onReport(lines: readonly string[]): void;
+    },
+  ): Promise<void>;
   open(path: string): Promise<DataFile>;
   /** Returns the SHA-256 of the first `sizeBytes` bytes of a file. */
   sha256(file: DataFile, sizeBytes: number): Promise<Uint8Array>;
@@ -116,7 +130,7 @@ export interface DataFiles {
       readonly onReport?: (lines: readonly string[]) => void;
     },
   ): Promise<"scheduled" | "planned" | "tokenUsed" | "noData">;
-  /** Withdraws a stopped member's request for a quorum recovery, and returns whether it had one. */
+  /** Withdraws a choice that a stopped or waiting member has not acted on, and returns whether there was one. */
   cancelRecovery?(dataDir: string, timeoutMs: number): Promise<boolean>;
   /** Converts a member's directory for Go etcd. Rejects if the member is still running after `timeoutMs`. */
   exportStore(from: Exporting, timeoutMs: number): Promise<Exported>;

@@ -14,6 +14,7 @@ import { formats } from "../print/index.ts";
 import { certCommand } from "./provision/cert-command.ts";
 import { initCommand } from "./provision/init-command.ts";
 import { rebuildCommand } from "./rebuild-command.ts";
+import { recoverCommand } from "./recover-command.ts";
 import { recoverQuorumCommand } from "./recover-quorum-command.ts";
 import { rejoinCommand } from "./rejoin-command.ts";
 import {
@@ -54,6 +55,7 @@ const rootCommand: Command<UtlSession> = {
     initCommand,
     certCommand,
     rebuildCommand,
+    recoverCommand,
     recoverQuorumCommand,
     rejoinCommand,
     {

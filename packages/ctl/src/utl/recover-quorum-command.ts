@@ -1,15 +1,31 @@
-/** `etcdutl recover-quorum`: recovers a cluster that has permanently lost a majority of its members. */
-import type { Command } from "../cli/index.ts";
+/** `etcdutl recover-quorum`: the form of `recover --keep this` that always makes the member the only one. */
+import type { Command, Flag } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
+
+/** The flags for the places outside the data directory that a member writes to. */
+export const locationFlags: readonly Flag[] = [
+  {
+    name: "wal-dir",
+    kind: "string",
+    preset: "",
+    usage: "Path to the WAL directory (default: that of the last start)",
+  },
+  {
+    name: "backup-url",
+    kind: "string",
+    preset: "",
+    usage: "URL of the continuous backup (default: that of the last start)",
+  },
+];
 
 /** Defines the command `etcdutl recover-quorum`. */
 export const recoverQuorumCommand: Command<UtlSession> = {
   use: "recover-quorum --data-dir {dir} [options]",
-  short: "Makes a stopped member the only member of its cluster, after quorum loss",
+  short: "Makes a stopped member the only member of its cluster; see also recover --keep this",
   long: `Run it on one surviving member. It reports which writes can be lost, and whether the backup has more. The member's next start,
 with the same flags, removes all other members, unless its data has changed since. Members with --join then join again; those
-with writes that the survivor lacks keep them and wait for "etcdutl rejoin".
+with writes that the survivor lacks keep them and wait for "etcdutl recover".
 
 It is refused while the witness shows that other members may be serving. Finding that out takes up to 15 s. It fences the witness,
 which stops the old members, so use --drill to practice on a copy.`,
@@ -35,18 +51,7 @@ which stops the old members, so use --drill to practice on a copy.`,
       preset: "false",
       usage: "Make a copy a separate cluster at another peer URL, and leave the witness to the original",
     },
-    {
-      name: "wal-dir",
-      kind: "string",
-      preset: "",
-      usage: "Path to the WAL directory (default: that of the last start)",
-    },
-    {
-      name: "backup-url",
-      kind: "string",
-      preset: "",
-      usage: "Continuous backup to compare with (default: that of the last start)",
-    },
+    ...locationFlags,
   ],
   async run(session) {
     const { flags, shell } = session;
@@ -58,7 +63,7 @@ which stops the old members, so use --drill to practice on a copy.`,
         "--drill and --accept-data-loss cannot be combined: a drill stops no member",
       );
 
-    const report = await (flags.isOn("cancel") ? cancel(session) : request(session)).catch((error: Error) => {
+    const report = await (flags.isOn("cancel") ? cancelRecovery(session) : request(session)).catch((error: Error) => {
       throw new ExitError(exitCodes.error, error.message);
     });
     shell.out(`${report}\n`);
@@ -93,7 +98,8 @@ async function request({ flags, files, shell }: UtlSession): Promise<string> {
   return reports[outcome];
 }
 
-async function cancel({ flags, files }: UtlSession): Promise<string> {
+/** Withdraws a choice that the member has not acted on, and returns the line for the operator. */
+export async function cancelRecovery({ flags, files }: UtlSession): Promise<string> {
   if (files.cancelRecovery === undefined) throw new Error("this program does not support --cancel");
 
   const wasRequested = await files.cancelRecovery(flags.text("data-dir"), flags.durationMs("timeout"));

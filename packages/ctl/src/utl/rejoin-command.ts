@@ -1,7 +1,4 @@
-/**
- * `etcdutl rejoin`: ends the quarantine of a data directory. It moves the directory's data aside, or keeps the data in use with
- * `--keep-data`.
- */
+/** `etcdutl rejoin`: the form of `recover --keep cluster`, or of `--keep this`, that acts on waiting members only. */
 import type { Command } from "../cli/index.ts";
 import { ExitError, exitCodes } from "../ports/index.ts";
 import type { UtlSession } from "./utl-session.ts";
@@ -9,7 +6,7 @@ import type { UtlSession } from "./utl-session.ts";
 /** Defines the command `etcdutl rejoin`. */
 export const rejoinCommand: Command<UtlSession> = {
   use: "rejoin --data-dir {dir} [--keep-data]",
-  short: "Makes a quarantined member set its data aside and join as a new member",
+  short: "Makes a waiting member join as a new member; see also recover --keep cluster",
   long: `Run it on the host of a member that logs "waiting for an operator". The server may keep running. No file is deleted.`,
   flags: [
     { name: "data-dir", kind: "string", preset: "", usage: "Path to the data directory", isRequired: true },
@@ -36,7 +33,7 @@ export const rejoinCommand: Command<UtlSession> = {
           "Writes are paused until 15 s after that.\n",
       );
 
-    const next = "moves its data to a folder removed-* and joins as a new member";
+    const next = "moves its data to a folder removed-* and joins as a new member, once --join leads to a leader";
     shell.out(`Quarantined because ${reason}.\nThe member ${next}. Start it if it is stopped.\n`);
     if (loses !== "") shell.out(`The cluster does not get: ${loses}.\n`);
   },

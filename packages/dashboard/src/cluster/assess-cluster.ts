@@ -116,7 +116,7 @@ function* ofQuorum({ leader, members }: ClusterReport): Iterable<Assessment> {
   if (there >= needed) return;
   const title = `Quorum lost: ${there} of ${counted(voters.length, "member")} reachable`;
   const advice = restartAdvice(voters.filter(({ isReachable }) => !isReachable));
-  const lastResort = "If their data is lost, restore a backup or run etcdutl recover-quorum on one survivor.";
+  const lastResort = "If their data is lost, restore a backup or run etcdutl recover on one survivor.";
   yield { state: "bad", title, detail: `Writes fail until ${needed} are reachable. ${advice} ${lastResort}` };
 }
 

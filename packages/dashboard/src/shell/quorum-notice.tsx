@@ -22,7 +22,7 @@ export function QuorumNotice() {
         If a majority is lost permanently, restore a snapshot, or stop one surviving member, run this, and start it
         again:
       </p>
-      <Command lines={["etcdutl recover-quorum --data-dir DATA_DIR"]} />
+      <Command lines={["etcdutl recover --data-dir DATA_DIR"]} />
       <p>Both can lose recent writes.</p>
       <p>A server with a PostgreSQL journal needs no quorum: check its connection to the database instead.</p>
     </Notice>

@@ -1123,6 +1123,8 @@ export interface Quarantine {
   code: string;
   dataDir: string;
   walDir: string;
+  histories: History[];
+  choices: Choice[];
 }
 
 export function createQuarantine(init: Partial<Quarantine> = {}): Quarantine {
@@ -1130,6 +1132,8 @@ export function createQuarantine(init: Partial<Quarantine> = {}): Quarantine {
     code: init.code ?? "",
     dataDir: init.dataDir ?? "",
     walDir: init.walDir ?? "",
+    histories: init.histories ?? [],
+    choices: init.choices ?? [],
   };
 }
 
@@ -1138,11 +1142,15 @@ export function sizeQuarantine(message: Quarantine): number {
   { const v = message.code; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.dataDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.walDir; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  for (const v of message.histories) { const n = sizeHistory(v); size += 1 + sizeOfVarint32(n) + n; }
+  for (const v of message.choices) { const n = sizeChoice(v); size += 1 + sizeOfVarint32(n) + n; }
   return size;
 }
 
 export function writeQuarantine(message: Quarantine, bytes: Uint8Array, end: number): number {
   let p = end;
+  for (let i = message.choices.length - 1; i >= 0; i--) { const v = message.choices[i]!; const q = p; p = writeChoice(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 42; }
+  for (let i = message.histories.length - 1; i >= 0; i--) { const v = message.histories[i]!; const q = p; p = writeHistory(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 34; }
   { const v = message.walDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
   { const v = message.dataDir; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
   { const v = message.code; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
@@ -1153,16 +1161,20 @@ export function readQuarantine(r: Reader, end: number, base?: Quarantine): Quara
   let code: string = base === undefined ? "" : base.code;
   let dataDir: string = base === undefined ? "" : base.dataDir;
   let walDir: string = base === undefined ? "" : base.walDir;
+  const histories: History[] = base === undefined ? [] : base.histories;
+  const choices: Choice[] = base === undefined ? [] : base.choices;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 10: code = readString(r, end); break;
       case 18: dataDir = readString(r, end); break;
       case 26: walDir = readString(r, end); break;
+      case 34: histories.push(readHistory(r, enter(r, end))); leave(r); break;
+      case 42: choices.push(readChoice(r, enter(r, end))); leave(r); break;
       default: skipField(r, tag, { end, type: Quarantine });
     }
   }
-  return { code, dataDir, walDir, };
+  return { code, dataDir, walDir, histories, choices, };
 }
 
 /** Codec of doctorpb.Quarantine. */
@@ -1170,4 +1182,128 @@ export const Quarantine: Codec<Quarantine> = defineMessage<Quarantine>("doctorpb
   { number: 1, protoName: "code", localName: "code", goName: "Code", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 2, protoName: "data_dir", localName: "dataDir", goName: "DataDir", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 3, protoName: "wal_dir", localName: "walDir", goName: "WalDir", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "histories", localName: "histories", goName: "Histories", type: "message", repeated: true, packed: false, presence: "implicit", message: () => History },
+  { number: 5, protoName: "choices", localName: "choices", goName: "Choices", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Choice },
 ], { create: createQuarantine, size: sizeQuarantine, write: writeQuarantine, read: readQuarantine });
+
+/** Message doctorpb.History. */
+export interface History {
+  hosts: string[];
+  revision: number;
+  isServing: boolean;
+  lastWriteMs: number;
+}
+
+export function createHistory(init: Partial<History> = {}): History {
+  return {
+    hosts: init.hosts ?? [],
+    revision: init.revision ?? 0,
+    isServing: init.isServing ?? false,
+    lastWriteMs: init.lastWriteMs ?? 0,
+  };
+}
+
+export function sizeHistory(message: History): number {
+  let size = 0;
+  for (const v of message.hosts) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; }
+  { const v = message.revision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.isServing; if (v) { size += 1 + 1; } }
+  { const v = message.lastWriteMs; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  return size;
+}
+
+export function writeHistory(message: History, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.lastWriteMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 32; } }
+  { const v = message.isServing; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 24; } }
+  { const v = message.revision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 16; } }
+  for (let i = message.hosts.length - 1; i >= 0; i--) { const v = message.hosts[i]!; const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; }
+  return p;
+}
+
+export function readHistory(r: Reader, end: number): History {
+  const hosts: string[] = [];
+  let revision: number = 0;
+  let isServing: boolean = false;
+  let lastWriteMs: number = 0;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: hosts.push(readString(r, end)); break;
+      case 16: revision = readInt64(r, end); break;
+      case 24: isServing = readBool(r, end); break;
+      case 32: lastWriteMs = readInt64(r, end); break;
+      default: skipField(r, tag, { end, type: History });
+    }
+  }
+  return { hosts, revision, isServing, lastWriteMs, };
+}
+
+/** Codec of doctorpb.History. */
+export const History: Codec<History> = defineMessage<History>("doctorpb.History", [
+  { number: 1, protoName: "hosts", localName: "hosts", goName: "Hosts", type: "string", repeated: true, packed: false, presence: "implicit" },
+  { number: 2, protoName: "revision", localName: "revision", goName: "Revision", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 3, protoName: "is_serving", localName: "isServing", goName: "IsServing", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "last_write_ms", localName: "lastWriteMs", goName: "LastWriteMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+], { create: createHistory, size: sizeHistory, write: writeHistory, read: readHistory });
+
+/** Message doctorpb.Choice. */
+export interface Choice {
+  keep: string;
+  loses: string;
+  condition: string;
+  isSuggested: boolean;
+}
+
+export function createChoice(init: Partial<Choice> = {}): Choice {
+  return {
+    keep: init.keep ?? "",
+    loses: init.loses ?? "",
+    condition: init.condition ?? "",
+    isSuggested: init.isSuggested ?? false,
+  };
+}
+
+export function sizeChoice(message: Choice): number {
+  let size = 0;
+  { const v = message.keep; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.loses; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.condition; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
+  { const v = message.isSuggested; if (v) { size += 1 + 1; } }
+  return size;
+}
+
+export function writeChoice(message: Choice, bytes: Uint8Array, end: number): number {
+  let p = end;
+  { const v = message.isSuggested; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 32; } }
+  { const v = message.condition; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
+  { const v = message.loses; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
+  { const v = message.keep; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 10; } }
+  return p;
+}
+
+export function readChoice(r: Reader, end: number): Choice {
+  let keep: string = "";
+  let loses: string = "";
+  let condition: string = "";
+  let isSuggested: boolean = false;
+  while (r.pos < end) {
+    const tag = readTag(r, end);
+    switch (tag) {
+      case 10: keep = readString(r, end); break;
+      case 18: loses = readString(r, end); break;
+      case 26: condition = readString(r, end); break;
+      case 32: isSuggested = readBool(r, end); break;
+      default: skipField(r, tag, { end, type: Choice });
+    }
+  }
+  return { keep, loses, condition, isSuggested, };
+}
+
+/** Codec of doctorpb.Choice. */
+export const Choice: Codec<Choice> = defineMessage<Choice>("doctorpb.Choice", [
+  { number: 1, protoName: "keep", localName: "keep", goName: "Keep", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 2, protoName: "loses", localName: "loses", goName: "Loses", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 3, protoName: "condition", localName: "condition", goName: "Condition", type: "string", repeated: false, packed: false, presence: "implicit" },
+  { number: 4, protoName: "is_suggested", localName: "isSuggested", goName: "IsSuggested", type: "bool", repeated: false, packed: false, presence: "implicit" },
+], { create: createChoice, size: sizeChoice, write: writeChoice, read: readChoice });

@@ -44,6 +44,8 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   doctorpb.Space,
   doctorpb.Problem,
   doctorpb.Quarantine,
+  doctorpb.History,
+  doctorpb.Choice,
   etcdserverpb.ResponseHeader,
   etcdserverpb.RangeRequest,
   etcdserverpb.RangeResponse,

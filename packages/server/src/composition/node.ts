@@ -35,6 +35,7 @@ export { pruneArchive, setArchiveDefault } from "./offline/archive-upkeep.ts";
 export {
   backUpDirectory,
   cancelDirectoryRecovery,
+  chooseInDirectory,
   defragmentDirectory,
   exportDirectory,
   type RestoredMember,

@@ -29,7 +29,14 @@ export type { LocalState, MemberStart } from "./local-state.ts";
 export { Member } from "./member.ts";
 export type { MemberCore } from "./member-core.ts";
 export type { AutomaticAction, MemberEvents, Supersession } from "./member-events.ts";
-export type { AutopilotSettings, LocalPorts, MemberOptions, MemberPorts, RecoveryTerms } from "./member-options.ts";
+export type {
+  AutopilotSettings,
+  LocalPorts,
+  MemberOptions,
+  MemberPorts,
+  RecoveryTerms,
+  Resumption,
+} from "./member-options.ts";
 export { requestTimeoutMs } from "./member-options.ts";
 export { memberPaths, pathsInMember } from "./member-paths.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";

@@ -15,7 +15,7 @@ export interface AutomaticAction {
 
 /** The reason why a member must stop and wait for an operator. */
 export interface Supersession {
-  readonly code: string;
+  readonly code: "fenced" | "abandoned" | "reverted-holder";
   readonly reason: string;
   /** A description of the data that a rejoin would discard. */
   readonly loses: string;

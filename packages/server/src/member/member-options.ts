@@ -67,8 +67,18 @@ export interface AutopilotSettings {
 export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   /** Whether to keep the entries that are not known to be committed, whatever the number of voters. */
   readonly keepsWholeLog: boolean;
+  /** Whether to record the member's advertised peer URLs, which etcd leaves to `etcdctl member update`. */
+  readonly hasNewAddress?: boolean;
   /** The change of the old witnesses that takes effect with the generation. */
   readonly oldWitness?: OldWitnessChange | undefined;
+}
+
+/** The terms on which a member goes on after its data was reverted, so that it may have lost votes and entries (ADR 0036). */
+export interface Resumption {
+  /** The lowest term in which the member takes part. It is above every term that a voter knew. */
+  readonly term: number;
+  /** The end of the longest log that a peer had. The member helps to elect no candidate that is behind it. */
+  readonly end: { readonly index: number; readonly term: number };
 }
 
 /** The settings of a member. Names and defaults follow etcd's flags. */
@@ -92,6 +102,9 @@ export interface MemberOptions {
   readonly forceNewCluster?: boolean;
   /** The parameters of `forceNewCluster`, if a check before the start has chosen them. */
   readonly recovery?: RecoveryTerms | undefined;
+  readonly resumption?: Resumption | undefined;
+  /** Whether to start in spite of a `ShortWalError`. That is safe only with a `resumption`. */
+  readonly acceptsShortWal?: boolean;
   readonly strictReconfigCheck: boolean;
   /**
    * This member's priority for leadership. The healthy voter with the highest priority leads; a voter with priority 0 leads only

@@ -12,6 +12,8 @@ export function memberPaths({ dataDir, walDir }: Pick<MemberOptions, "dataDir"> 
     lock: `${dataDir}/LOCK`,
     /** Exists while a restore writes the directory, and after one was interrupted. */
     restoreMarker: `${dataDir}/RESTORE_INCOMPLETE`,
+    /** The scratch folder of `etcdutl recover --keep backup`. */
+    restoring: `${dataDir}/restoring`,
     /** An operator's request for a quorum recovery in a running pod. */
     recoveryTrigger: `${dataDir}/recover-quorum`,
     /** The used `--once` tokens. They are outside `member`, so that they also cover a later member on the volume. */

@@ -22,11 +22,15 @@ export { detachFromCluster } from "../features/backup/index.ts";
 export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "../features/backup/testing/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
 export {
+  chooseHistory,
   Joining,
   type JoiningOptions,
+  type Keep,
   PeerAuth,
   requestRejoin,
+  requestReplacement,
   type WaitingReport,
+  waitCauses,
   waitingPage,
 } from "../features/joining/index.ts";
 export {

@@ -119,9 +119,7 @@ test("after etcdutl rejoin --keep-data, a refused clone takes over as the member
   clone.start();
   await site.waits(clone, "copy");
 
-  // Force an election: the current leader expects the entries that the original acknowledged after it was cloned.
   site.retire(original);
-  site.leader.crash();
   site.machines.push(clone);
   await site.rejoin(clone, { keepsData: true });
   await site.converge();
@@ -147,8 +145,9 @@ test("no member starts on a clone of a whole cluster's disks, not even a member 
 });
 
 for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
-  test(`a member detects its reverted disk from ${evidence}, and rejoins after etcdutl rejoin`, async () => {
+  test(`a member detects its reverted disk from ${evidence}, and catches up under its own ID`, async () => {
     const site = await Site.start();
+    const ids = site.ids();
     const [machine] = site.followers;
     const snapshot = machine.volume.copy();
     assert.ok(await site.commits([machine], 5_000));
@@ -160,10 +159,10 @@ for (const evidence of ["the leader's heartbeat", "a run that it has missed"]) {
       for (const each of site.machines) each.crash({ isPowerCut: true });
     }
     machine.replaceVolume(snapshot);
-    await site.waits(machine, "reverted");
+    await site.expect(() => site.log.some((line) => /going on with this data.*was reverted/.test(line)));
 
-    await site.rejoin(machine);
     await site.converge();
+    assert.deepEqual(site.ids(), ids);
   });
 }
 

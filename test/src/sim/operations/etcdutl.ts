@@ -57,12 +57,13 @@ export async function recoverQuorum(
   return result;
 }
 
-/** Runs `etcdutl rejoin` on a machine, if its server is still waiting for that command. */
+/** Runs `etcdutl recover --keep cluster` on a machine, if its server still suggests that command. */
 export async function rejoin(world: OperationsWorld, { name, volume, process }: Machine): Promise<void> {
-  if (!process?.waiting?.command.startsWith("etcdutl rejoin") || volume.isHung) return;
+  if (!process?.waiting?.command.endsWith("--keep cluster") || volume.isHung) return;
+  const { code, loses } = process.waiting;
 
-  world.note(`$ etcdutl rejoin on ${name}`);
-  const { code, loses } = await requestRejoin(volume.disk, { dataDir, keepsData: false });
+  world.note(`$ etcdutl recover --keep cluster on ${name}`);
+  await requestRejoin(volume.disk, { dataDir, keepsData: false });
   world.count("rejoins");
 
   if (loses !== "") world.ledger.release(volume);

@@ -10,6 +10,7 @@ import { recoverQuorum } from "./etcdutl.ts";
 import { abandonRecovery, drill, recoverBehindPartition } from "./fence-incidents.ts";
 import { becomesRedundant, heal } from "./heal.ts";
 import { Machine } from "./machine.ts";
+import { restoreMachines } from "./machine-backups.ts";
 import type { OperationsWorld } from "./operations-world.ts";
 import { followAdvice } from "./operator.ts";
 import { Terminal } from "./terminal.ts";
@@ -54,6 +55,7 @@ export const incidents = {
   hangDisks,
   loseDisk,
   revertDisk,
+  restoreMachines,
   move,
   swapAddresses,
   replaceMachine,

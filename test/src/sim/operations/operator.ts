@@ -33,11 +33,11 @@ export async function followAdvice(
       await terminal.etcdctl(words);
     } else if (machine === undefined) {
       world.note(`cannot log in to run ${command}`);
-    } else if (words[0] === "recover-quorum") {
+    } else if (words[0] === "recover" && words.at(-1) === "cluster") {
+      await rejoin(world, machine);
+    } else if (words[0] === "recover") {
       await recoverOn(world, machine);
       if (recoversOnce) return;
-    } else if (words[0] === "rejoin") {
-      await rejoin(world, machine);
     } else {
       world.complain(`the model does not know this command: ${command}`);
     }

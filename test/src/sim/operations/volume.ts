@@ -65,6 +65,17 @@ export class Volume {
     return image;
   }
 
+  /** Takes the WAL's sync mark from a later state of this volume, like a file-by-file copy that reads it last. */
+  takeSyncMark(later: Volume): void {
+    const path = `${dataDir}/member/wal/synced.tmp`;
+    this.disk.place(path, later.disk.contents(path).slice());
+  }
+
+  /** Takes the stores from a later state of this volume, like a file-by-file copy that reads them last. */
+  takeStores(later: Volume): void {
+    this.#stores = later.#stores.map((store) => store.copy());
+  }
+
   /** Resolves with the bytes of the member's WAL as Latin-1 text, which is empty if there is no WAL. */
   async walText(): Promise<string> {
     const folder = `${dataDir}/member/wal`;

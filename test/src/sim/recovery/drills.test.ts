@@ -94,10 +94,11 @@ test("a drill with the original cluster's backup URL fails to start, also at a l
 test("without --drill, a recovery on an outdated copy is refused beside a running cluster, and accepting the loss stops that cluster", async () => {
   const { site, leader, follower } = await RecoverySite.start(pair);
   const copy = copyOn(site, await outdatedImage(site, follower));
-  assert.match((await site.recover(copy)).plan!.refusal!, /outdated copy: for a drill, use .*--drill/);
+  assert.match((await site.recover(copy)).plan!.refusal!, /outdated copy: for a drill, use .*--as-copy/);
 
   const { lines } = await site.recover(copy, { acceptsLoss: true });
   assert.match(lines.join(" "), /STOPS that cluster/);
+  site.isolate(copy);
   await site.startAlone(copy);
   assert.deepEqual([leader.process?.waiting?.code, follower.process?.waiting?.code], ["fenced", "fenced"]);
 });

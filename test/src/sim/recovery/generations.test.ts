@@ -112,7 +112,7 @@ for (const hasMore of [false, true]) {
 
     const log = site.log.join("\n");
     assert.doesNotMatch(log, /starting local member|elected leader/);
-    if (hasMore) assert.match(log, /--keep-data.* majority.*disaster-recovery/);
+    if (hasMore) assert.match(log, /etcdutl recover --data-dir \/data --keep cluster/);
   });
 }
 

@@ -108,7 +108,7 @@ test("after rejoin --keep-data, the members serve and replace the fenced witness
 
   follower.start();
   await allWait(site, [leader, follower]);
-  assert.match(leader.process!.waiting!.reason, /rejoin --keep-data/);
+  assert.equal(leader.process!.waiting!.command, "etcdutl recover --data-dir /data");
   await keepData([leader, follower]);
   await site.logged(/automatic action .*replace-witness/);
   assert.match((await terminal.doctor()).findings.map(({ message }) => message).join(), /writes are paused/);

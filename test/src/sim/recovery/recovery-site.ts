@@ -1,7 +1,15 @@
 /** A cluster on the machines of the operations model, for scripted recoveries. It has no writes other than those of the script. */
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
-import { isFailure, type RecoveryOptions, type RecoveryResult, requestRecovery } from "@etcd-ts/server/testing";
+import {
+  chooseHistory,
+  isFailure,
+  type Keep,
+  MemberCluster,
+  type RecoveryOptions,
+  type RecoveryResult,
+  requestRecovery,
+} from "@etcd-ts/server/testing";
 import { bugReportingLogger } from "../bugs.ts";
 import type { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
@@ -55,9 +63,27 @@ export class RecoverySite {
 
   /** Stops a machine, and runs `etcdutl recover-quorum` on it. */
   recover(machine: Machine, options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult> {
-    const { clock, random, storage } = this.world;
-    const { host, volume } = machine;
     machine.stop();
+    return this.#request(machine, options);
+  }
+
+  /** Runs `etcdutl recover` with a choice on a machine whose server waits. It restores no backup. */
+  async choose(machine: Machine, keep: Keep): ReturnType<typeof chooseHistory> {
+    const ports = { disk: machine.volume.disk, clock: this.world.clock };
+    const next = await this.finish(chooseHistory(ports, { dataDir, keep }));
+    if (next.kind === "recover")
+      await this.#request(machine, { isImmediate: true, isDrill: keep === "copy", acceptsLoss: next.takesWitness });
+    return next;
+  }
+
+  /** Makes the running member of a machine drop all Raft messages. It still responds to status requests. */
+  dropMessages({ member }: Machine): void {
+    assert.ok(member?.cluster instanceof MemberCluster);
+    member.cluster.filterMessages({ admits: () => false, onGone() {} });
+  }
+
+  #request({ host, volume }: Machine, options: Omit<RecoveryOptions, "dataDir">): Promise<RecoveryResult> {
+    const { clock, random, storage } = this.world;
 
     const ports = {
       disk: volume.disk,

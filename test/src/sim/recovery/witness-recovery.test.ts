@@ -123,7 +123,7 @@ test("doctor advises a recovery if the holder returns empty, even if the other m
   await site.pass(5_000);
 
   const { findings } = await new Terminal(site.world).doctor();
-  assert.match(findings.flatMap(({ commands }) => commands).join("\n"), /recover-quorum .*--dry-run/);
+  assert.match(findings.flatMap(({ commands }) => commands).join("\n"), /etcdutl recover --data-dir \/data {2}#/);
 });
 
 test("two members that restart together elect a leader even if the witness does not respond", async () => {
@@ -229,7 +229,7 @@ test("a quorum recovery request is canceled if a backup that already had more ha
   await site.logged(/canceled the quorum recovery.*can now lose more writes/);
 });
 
-test("a witness holder with a reverted disk advises recover-quorum --dry-run, and advises rejoin only once there is a leader", async () => {
+test("a witness holder with a reverted disk advises to list the choices, and to join only once there is a leader", async () => {
   const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
@@ -238,14 +238,14 @@ test("a witness holder with a reverted disk advises recover-quorum --dry-run, an
 
   leader.replaceVolume(image);
   await site.waits(leader, "reverted-holder");
-  assert.equal(leader.process?.waiting?.command, "etcdutl recover-quorum --data-dir /data --dry-run");
+  assert.equal(leader.process?.waiting?.command, "etcdutl recover --data-dir /data");
 
   await site.recover(follower);
   await site.startAlone(follower);
-  await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
+  await site.until(() => leader.process?.waiting?.command === "etcdutl recover --data-dir /data --keep cluster");
 });
 
-test("a member left behind by a quorum recovery advises etcdutl rejoin only while the recovered cluster has a leader", async () => {
+test("a member left behind by a quorum recovery advises to join only while the recovered cluster has a leader", async () => {
   const { site, leader, follower } = await RecoverySite.start({ ...pair, joins: true });
   follower.stop();
   await site.put(leader, "new");
@@ -254,9 +254,9 @@ test("a member left behind by a quorum recovery advises etcdutl rejoin only whil
   await site.startAlone(follower);
 
   leader.start();
-  await site.until(() => leader.process?.waiting?.command === "etcdutl rejoin --data-dir /data");
+  await site.until(() => leader.process?.waiting?.command === "etcdutl recover --data-dir /data --keep cluster");
   follower.stop();
-  await site.until(() => leader.process?.waiting?.command === "etcdutl recover-quorum --data-dir /data --dry-run");
+  await site.until(() => leader.process?.waiting?.command === "etcdutl recover --data-dir /data");
 });
 
 test("a second recovery is canceled while the first writes to the backup, and doctor says so", async () => {

@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import {
   backUpDirectory,
   cancelDirectoryRecovery,
+  chooseInDirectory,
   defragmentDirectory,
   exportDirectory,
   guardingOwners,
@@ -66,6 +67,7 @@ export const nodeDataFiles: DataFiles = {
   recoverQuorum: recoverDirectory,
   cancelRecovery: cancelDirectoryRecovery,
   rejoin: rejoinDirectory,
+  chooseHistory: chooseInDirectory,
 
   exportStore: (from, timeoutMs) => exportDirectory(from, timeoutMs),
 

@@ -1,8 +1,9 @@
 /** The text that `etcdctl doctor` prints. */
-import type { Diagnosis } from "@etcd-ts/server";
+import { type Diagnosis, describeHistory } from "@etcd-ts/server";
 
 /** Returns the lines of a diagnosis, each with its line feed: the verdict, the findings, the members and the remarks. */
-export function diagnosisLines({ status, summary, findings, members, unchecked, notes }: Diagnosis): string[] {
+export function diagnosisLines(diagnosis: Diagnosis): string[] {
+  const { status, summary, findings, members, unchecked, notes, histories = [] } = diagnosis;
   const hasQuorumFault = findings.some(({ check, severity }) => check === "quorum" && severity === "critical");
   const remarks = [
     ...members.map(memberLine),
@@ -13,7 +14,11 @@ export function diagnosisLines({ status, summary, findings, members, unchecked, 
     ...notes.map((note) => `note: ${note}`),
   ];
 
-  const lines = [`${status.toUpperCase()}: ${summary}`, ...findingLines(findings)];
+  const lines = [
+    `${status.toUpperCase()}: ${summary}`,
+    ...histories.map((one) => `history ${describeHistory(one)}`),
+    ...findingLines(findings),
+  ];
   if (remarks.length > 0) lines.push("", ...remarks);
   return lines.map(printable);
 }
@@ -37,7 +42,7 @@ function* findingLines(findings: Diagnosis["findings"]): Iterable<string> {
     }
 
     for (const { command, loses } of alternatives) {
-      yield `    # Or instead, which can lose ${loses}:`;
+      yield loses === "" ? "    # Or instead, which loses no data:" : `    # Or instead, which can lose ${loses}:`;
       yield `    # ${command}`;
     }
   }

@@ -1,5 +1,6 @@
-/** Implements `etcdutl recover-quorum` for a local data directory. */
+/** Requests and withdraws a quorum recovery in a local data directory. */
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, openArchive, openWitnessStore } from "../../adapters/index.ts";
+import { withdrawDecision } from "../../features/joining/index.ts";
 import {
   type RecoveryOptions,
   type RecoveryResult,
@@ -29,20 +30,10 @@ export async function recoverDirectory(
   const disk = new NodeDisk();
   if (options.once !== undefined && options.isDryRun !== true) await disk.mkdir(dataDir);
   else if ((await disk.stat(dataDir)) === undefined) return "noData";
-  if (await isJournalDirectory(disk, { dataDir, walDir: undefined }))
-    throw new Error(`${dataDir} belongs to a journal server, which has no quorum`);
+  await refuseJournal(dataDir);
 
-  const ports: RequestPorts = {
-    disk,
-    clock: new NodeClock(),
-    random: new NodeRandom(),
-    log: silentLogger,
-    openBackend: (path) => LmdbBackend.open(path),
-    witness: { open: (url) => openWitnessStore(url, { ownDirs: [dataDir] }) },
-    openArchive: (url) => openArchive({ url }),
-  };
   const { outcome, plan, lines } = await whileStopped(dataDir, timeoutMs, () =>
-    requestRecovery(ports, { ...options, dataDir }),
+    requestRecovery(requestPortsFor(dataDir), { ...options, dataDir }),
   );
 
   onReport?.(lines);
@@ -50,7 +41,29 @@ export async function recoverDirectory(
   return outcome;
 }
 
-/** Withdraws the recovery request of a stopped member. Returns whether there was one. */
+/** Withdraws the recovery request and the decision of a member that is stopped or waiting. Returns whether there was one. */
 export function cancelDirectoryRecovery(dataDir: string, timeoutMs: number): Promise<boolean> {
-  return whileStopped(dataDir, timeoutMs, (disk) => removeRequest(disk, dataDir));
+  return whileStopped(dataDir, timeoutMs, async (disk) => {
+    const wasDecided = await withdrawDecision(disk, dataDir);
+    return (await removeRequest(disk, dataDir)) || wasDecided;
+  });
+}
+
+/** Rejects if a data directory is the cache of a journal. */
+export async function refuseJournal(dataDir: string): Promise<void> {
+  if (await isJournalDirectory(new NodeDisk(), { dataDir, walDir: undefined }))
+    throw new Error(`${dataDir} belongs to a journal server, which has no quorum`);
+}
+
+/** Returns the real I/O interfaces for a recovery in a data directory. */
+export function requestPortsFor(dataDir: string): RequestPorts {
+  return {
+    disk: new NodeDisk(),
+    clock: new NodeClock(),
+    random: new NodeRandom(),
+    log: silentLogger,
+    openBackend: (path) => LmdbBackend.open(path),
+    witness: { open: (url) => openWitnessStore(url, { ownDirs: [dataDir] }) },
+    openArchive: (url) => openArchive({ url }),
+  };
 }

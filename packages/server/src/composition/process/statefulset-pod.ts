@@ -7,7 +7,7 @@
  */
 import { modifiedMs, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
-import { surveyPeers } from "../../features/joining/index.ts";
+import { requestReplacement, surveyPeers } from "../../features/joining/index.ts";
 import { RecoveryTrigger } from "../../features/recovery/index.ts";
 import { waitMs } from "../../lib/wait.ts";
 import { type Member, memberPaths } from "../../member/index.ts";
@@ -53,7 +53,7 @@ export class StatefulSetPod {
    * obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
-    await this.#trigger.consume();
+    if ((await this.#trigger.consume()) === "cluster") await requestReplacement(this.#ports.disk, this.#config.dataDir);
     if (await this.#hasData()) {
       const size = await this.#size();
       return this.#joining(Math.max(size ?? fallbackSize, this.#pod.ordinal + 1));

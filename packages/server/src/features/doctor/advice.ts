@@ -4,6 +4,7 @@
  * fill in.
  */
 import { shellWord } from "../../lib/shell-word.ts";
+import { recoverCommand } from "../joining/index.ts";
 
 /** An action that the doctor recommends to an operator. Member IDs are hexadecimal. */
 export type Action =
@@ -19,10 +20,8 @@ export type Action =
   | { readonly kind: "saveSnapshot"; readonly file: string }
   /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
   | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
-  /** Recovers the quorum on a waiting member, in spite of the other history. A fence in a witness must be overridden. */
-  | { readonly kind: "overruleRecovery"; readonly dataDir: string; readonly walDir: string; readonly hasFence: boolean }
-  /** Ends a quarantine: the member sets its data aside, or starts on it. */
-  | { readonly kind: "rejoin" | "keepData"; readonly dataDir: string }
+  /** Makes one of the choices that a waiting server offers. */
+  | { readonly kind: "choose"; readonly dataDir: string; readonly keep: string; readonly loses: string }
   | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
 
 /** The directories of one member. `walDir` is empty without `--wal-dir`. */
@@ -128,16 +127,12 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
       return `tar -czf ${unusedName("last-data.tar.gz")} -- ${quoted([action.dataDir, action.walDir].filter(Boolean))}`;
     case "exportData":
       return `${quoted(etcdutlWords("export", action))} --snapshot ${unusedName(action.file)}`;
-    case "rejoin":
-      return quoted(etcdutlWords("rejoin", action));
-    case "keepData":
-      return quoted([...etcdutlWords("rejoin", action), "--keep-data"]);
-    case "overruleRecovery":
-      return quoted([...etcdutlWords("recover-quorum", action), ...(action.hasFence ? ["--accept-data-loss"] : [])]);
+    case "choose":
+      return recoverCommand(action.dataDir, action.keep);
     case "planRecovery":
-      return quoted([...etcdutlWords("recover-quorum", action), "--dry-run"]);
+      return quoted(etcdutlWords("recover", action));
     case "recoverQuorum":
-      return quoted(etcdutlWords("recover-quorum", action));
+      return quoted([...etcdutlWords("recover", action), "--keep", "this"]);
   }
 }
 
@@ -166,12 +161,8 @@ function lossOf(action: Action): string {
     case "removeMember":
       return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
-    case "overruleRecovery":
       return "every write that only the other members have";
-    case "rejoin":
-      return "every write that only the waiting members have";
-    case "keepData":
-      return "every write that only the other cluster has";
+    case "choose":
     case "reported":
       return action.loses;
     case "inspect":

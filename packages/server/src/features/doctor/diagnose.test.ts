@@ -171,7 +171,10 @@ test("quorum recovery is advised only after saving the data and a dry run, and n
 
   const alone = [member(1, leaderless), unreachable(2), unreachable(3)];
   assert.deepEqual(kindsFor(alone), ["saveSnapshot", "planRecovery", "recoverQuorum"]);
-  assert.match(adviceFor(alone)[2]!.command, /^etcdutl recover-quorum --data-dir '\/var\/my etcd' {2}# on m1, only if/);
+  assert.match(
+    adviceFor(alone)[2]!.command,
+    /^etcdutl recover --data-dir '\/var\/my etcd' --keep this {2}# on m1, only if/,
+  );
   assert.equal(adviceFor(alone, { ...plainAccess, usesPassword: true })[0]!.action.kind, "archiveData");
 
   const witness = witnesspb.WitnessReport.create({ id: "7", holder: "2" });
@@ -245,21 +248,27 @@ function quarantinedAt(endpoint: string, { code, loses }: { code: string; loses:
   return { endpoint, error: "closed", waiting: waitingProblem(report), quarantine: quarantineOf(report) };
 }
 
-test("the advice for a waiting member saves its history first, and offers only the choices that its cause allows", () => {
-  const kindsFor = (code: string, loses: string) => {
-    const [finding] = diagnoseEndpoints([resultAt(1, healthy), quarantinedAt("m4:2379", { code, loses })]).findings;
-    const { advice, alternatives = [] } = finding!;
-    assert.ok(alternatives.every((one) => one.loses !== "" && one.condition !== undefined));
+test("the advice for a waiting member saves its history first, and prints only the suggested choice as a command", () => {
+  const histories = [{ hosts: ["m4"], revision: 7, isServing: false, lastWriteMs: 0 }];
+  const choices = ["cluster", "this"].map((keep) => ({ keep, loses: "writes", condition: "" }));
+  const diagnosisOf = (code: string, command: string) => {
+    const directories = { dataDir: "/d", walDir: "" };
+    const report = { code, reason: "r", command, loses: "", directories, comparison: { histories, choices } };
+    const result = { endpoint: "m4:2379", error: "closed", waiting: waitingProblem(report) };
+    return diagnoseEndpoints([resultAt(1, healthy), { ...result, quarantine: quarantineOf(report) }]);
+  };
+  const kindsFor = (code: string, flags: string) => {
+    const { advice, alternatives = [] } = diagnosisOf(code, `etcdutl recover --data-dir /d${flags}`).findings[0]!;
     return [advice, alternatives].map((steps) => steps.map(({ action }) => action.kind).join());
   };
 
-  for (const code of ["generation", "fenced", "abandoned"]) {
-    assert.deepEqual(kindsFor(code, "writes"), ["exportData,reported", "keepData"]);
-    assert.deepEqual(kindsFor(code, ""), ["exportData,reported", "rejoin,keepData,overruleRecovery"]);
-  }
-  assert.deepEqual(kindsFor("diverged", "writes"), ["exportData,reported", ""]);
-  assert.deepEqual(kindsFor("second-cluster", "keys"), ["exportData,reported", ""]);
-  assert.deepEqual(kindsFor("reverted", ""), ["reported", ""]);
+  assert.deepEqual(kindsFor("fenced", " --keep cluster"), ["exportData,reported", "choose"]);
+  assert.deepEqual(kindsFor("diverged", ""), ["exportData,reported", "choose,choose"]);
+  assert.deepEqual(kindsFor("reverted", " --keep cluster"), ["reported", "choose"]);
+  assert.deepEqual(
+    diagnosisOf("fenced", "").histories?.map(({ hosts }) => hosts.join()),
+    ["m4", "m1,m2,m3"],
+  );
 });
 
 test("if all endpoints wait with their own history, the only commands export each one to its own file", () => {
@@ -281,12 +290,12 @@ test("the finding for an endpoint that no member advertises suggests --join with
   assert.match(findings[0]!.message, /no member advertises it.*--join http:\/\/m1:2380\.$/);
 });
 
-test("if several endpoints all wait for an operator, the advice is recover-quorum on one member, not etcdutl rejoin on each", () => {
+test("if several endpoints all wait for an operator, the advice is to recover one member, not etcdutl rejoin on each", () => {
   const waiting = doctorpb.Problem.create({ message: "a rival recovery", command: "etcdutl rejoin", loses: "writes" });
   const results = ["a:2379", "b:2379"].map((endpoint) => ({ endpoint, error: "connection refused", waiting }));
 
   const { summary, findings } = diagnoseEndpoints(results);
-  assert.match(summary, /recover-quorum on the member whose history you keep/);
+  assert.match(summary, /recover --keep this on the member whose history you keep/);
   assert.deepEqual(
     findings.map(({ commands }) => commands),
     [[], []],

@@ -33,6 +33,7 @@ import { checkQuorum, checkWitness } from "./quorum-checks.ts";
 import { checkSecurity } from "./security-check.ts";
 import { checkAlarms, checkBackup, checkFsync, checkSpace } from "./storage-checks.ts";
 import { checkTrust, hidesRevocations } from "./trust-checks.ts";
+import { historiesIn } from "./waiting-advice.ts";
 
 /** The operator's options for a diagnosis. */
 export interface DiagnosisOptions {
@@ -74,19 +75,26 @@ export function diagnose(examination: Examined, options: DiagnosisOptions = {}):
     );
   const { members, finishedMs: nowMs, commit } = examination;
 
-  return diagnoseView({ members, results, nowMs, commits: commit && commit.error === "" }, options);
+  const view = { members, results, nowMs, commits: commit && commit.error === "" };
+  return withHistories(diagnoseView(view, options), view);
 }
 
 /** Returns the diagnosis from the results of all endpoints that the operator gave. */
 export function diagnoseEndpoints(results: readonly EndpointResult[], options: DiagnosisOptions = {}): Diagnosis {
-  if (results.every(({ examination }) => examination === undefined)) return diagnoseSilence(results, options);
+  if (results.every(({ examination }) => examination === undefined))
+    return withHistories(diagnoseSilence(results, options), { members: [], results });
 
   const view = viewOf(results);
-  const diagnosis = diagnoseView(view, options);
+  const diagnosis = withHistories(diagnoseView(view, options), view);
   if (view.commits !== undefined) return diagnosis;
 
   const unchecked = [{ check: "quorum", members: view.members.map(nameOf) } as const, ...diagnosis.unchecked];
   return { ...diagnosis, unchecked, status: diagnosis.status === "ok" ? "unknown" : diagnosis.status };
+}
+
+function withHistories(diagnosis: Diagnosis, view: Pick<ClusterView, "members" | "results">): Diagnosis {
+  const histories = historiesIn(view);
+  return histories.length === 0 ? diagnosis : { ...diagnosis, histories };
 }
 
 function diagnoseSilence(results: readonly EndpointResult[], { access = plainAccess }: DiagnosisOptions): Diagnosis {
@@ -98,7 +106,7 @@ function diagnoseSilence(results: readonly EndpointResult[], { access = plainAcc
   if (results.filter(({ waiting }) => waiting?.loses).length > 1) {
     const summary =
       "No endpoint serves clients, so there may be no cluster to rejoin. Add the endpoint of a running member. " +
-      "If there is none, run etcdutl recover-quorum on the member whose history you keep, and then doctor again.";
+      "If there is none, run etcdutl recover --keep this on the member whose history you keep, and then doctor again.";
     const findings = faults.map((fault) => {
       const steps = fault.steps.filter(({ action }) => action.kind === "exportData");
       return findingOf({ ...fault, steps, alternatives: [] }, destination);

@@ -1,5 +1,6 @@
 /** The types of a diagnosis, as `etcdctl doctor -w json` prints it, and the names and helpers that the checks share. */
 import type { doctorpb } from "@etcd-ts/proto";
+import type { History } from "../joining/index.ts";
 import type { Advice, Step } from "./advice.ts";
 
 /** The names of the checks, which `--skip` accepts. */
@@ -80,6 +81,8 @@ export interface Diagnosis {
   /** The number of further members that can fail, whichever they are, without making the cluster unavailable. */
   readonly failuresTolerated: number;
   readonly members: readonly MemberSummary[];
+  /** The histories between which a waiting member must choose. Absent if no member waits. */
+  readonly histories?: readonly History[];
   /** The problems that were found, with the critical ones first. */
   readonly findings: readonly Finding[];
   readonly unchecked: readonly Unchecked[];

@@ -1,13 +1,14 @@
 /**
- * The advice for a server that waits for an operator with writes that its cluster may lack.
+ * The histories that waiting servers see, and the advice for each of those servers.
  *
- * Invariants: the first step saves those writes. The steps make at most one choice between the two histories, and only the one
- * that the server itself suggests. Any other choice is an alternative, which is never printed as a runnable line.
+ * Invariants: if a server may have writes that its cluster lacks, the first step saves them. The steps make at most one
+ * choice, and only the one that the server itself suggests. Any other is an alternative, which is never a runnable line.
  */
 import type { doctorpb } from "@etcd-ts/proto";
+import type { History } from "../joining/index.ts";
 import type { Step } from "./advice.ts";
+import type { ClusterView } from "./cluster-view.ts";
 import type { Fault } from "./finding.ts";
-import { recoveryCodes } from "./waiting-problem.ts";
 
 /** A server that waits for an operator, and the step that it suggests. */
 interface WaitingServer {
@@ -16,40 +17,51 @@ interface WaitingServer {
   readonly suggested: Step;
 }
 
-const keepsOther = "you keep the history of the other cluster";
-const keepsOwn =
-  "you keep this history, a majority of its members has it, and every member with another is stopped for good";
-const keepsMinority =
-  "you keep this history, no majority of its members has it, all are stopped, and every member with another is stopped for good";
-
-/**
- * Adds the export and the choice between the histories to the step that a waiting server suggests. Adds nothing if the server
- * has no writes at risk, or does not report its directories.
- */
+/** Adds the export and the other choices to the step that a waiting server suggests. */
 export function waitingAdvice(
-  { isCritical, loses }: doctorpb.Problem,
+  { isCritical }: doctorpb.Problem,
   { host, quarantine, suggested }: WaitingServer,
 ): Pick<Fault, "steps" | "alternatives"> {
-  if (!isCritical || quarantine === undefined) return { steps: [suggested] };
+  if (quarantine === undefined) return { steps: [suggested] };
 
   // Name the file after the host, because several members may run on one machine.
-  const { code, dataDir, walDir } = quarantine;
+  const { dataDir, walDir, choices } = quarantine;
   const file = `history-${host.replace(/\W+/g, "-")}.db`;
-  const saving: Step = { action: { kind: "exportData", dataDir, walDir, file }, host };
-  if (!recoveryCodes.includes(code)) return { steps: [saving, suggested] };
+  const saving: Step[] = isCritical ? [{ action: { kind: "exportData", dataDir, walDir, file }, host }] : [];
 
-  const keeping: Step = { action: { kind: "keepData", dataDir }, host, condition: keepsOwn };
-  const suggestsRejoin = loses !== "";
-  if (suggestsRejoin) return { steps: [saving, { ...suggested, condition: keepsOther }], alternatives: [keeping] };
+  const alternatives = choices
+    .filter(({ isSuggested }) => !isSuggested)
+    .map(({ keep, loses, condition }): Step => {
+      return { action: { kind: "choose", dataDir, keep, loses }, host, ...(condition && { condition }) };
+    });
+  const chosen = choices.find(({ isSuggested }) => isSuggested);
+  const conditions = [chosen?.loses && "you keep the history of the other members", chosen?.condition].filter(Boolean);
+  const step = conditions.length === 0 ? suggested : { ...suggested, condition: conditions.join(", and ") };
+  return { steps: [...saving, step], alternatives };
+}
 
-  // The server reaches no leader, so there may be no cluster to rejoin.
-  const condition = `${keepsOther}, and this member can reach its leader`;
-  const rejoining: Step = { action: { kind: "rejoin", dataDir }, host, condition };
-  const hasFence = code !== "generation";
-  const recovering: Step = {
-    action: { kind: "overruleRecovery", dataDir, walDir, hasFence },
-    host,
-    condition: keepsMinority,
-  };
-  return { steps: [saving, suggested], alternatives: [rejoining, keeping, recovering] };
+/** Returns each history once. Servers on different sides of a partition may have seen different parts of it. */
+export function historiesIn({ members, results }: Pick<ClusterView, "members" | "results">): History[] {
+  const merged: History[] = [];
+
+  for (const history of [...members, ...results].flatMap(({ quarantine }) => quarantine?.histories ?? [])) {
+    const isSame = ({ hosts }: History) =>
+      hosts.length + history.hosts.length === 0 || hosts.some((host) => history.hosts.includes(host));
+    const at = merged.findIndex(isSame);
+    const known = merged[at] ?? history;
+
+    merged[at < 0 ? merged.length : at] = {
+      hosts: [...new Set([...known.hosts, ...history.hosts])].sort(),
+      revision: Math.max(known.revision, history.revision),
+      isServing: known.isServing || history.isServing,
+      lastWriteMs: Math.max(known.lastWriteMs, history.lastWriteMs),
+    };
+  }
+  if (merged.length === 0 || merged.some(({ isServing }) => isServing)) return merged;
+
+  // A cluster that no waiting server can reach.
+  const current = members.filter(({ report }) => report?.isCurrent);
+  const hosts = current.map(({ name }) => name).sort();
+  const revision = Math.max(0, ...current.map(({ report }) => report?.revision ?? 0));
+  return current.length === 0 ? merged : [...merged, { hosts, revision, isServing: true, lastWriteMs: 0 }];
 }

@@ -1,11 +1,6 @@
 /** Converts the report of a server that waits for an operator into a problem for the diagnosis. */
 import type { doctorpb } from "@etcd-ts/proto";
-import { decodeWaitingReport } from "../joining/index.ts";
-
-/** The causes of a wait after a quorum recovery, in which an operator may keep either history. */
-export const recoveryCodes: readonly string[] = ["generation", "fenced", "abandoned"];
-/** The causes of a wait in which the member may have acknowledged writes that the serving cluster lacks. */
-const otherHistoryCodes: readonly string[] = [...recoveryCodes, "diverged"];
+import { causeOf, decodeWaitingReport, recoverCommand } from "../joining/index.ts";
 
 /** The problem of a member whose server has restarted without its data while the cluster has no leader to admit it again. */
 export const strandedProblem: doctorpb.Problem = {
@@ -26,12 +21,19 @@ export function waitingProblem(value: unknown): doctorpb.Problem | undefined {
   if (report === undefined) return undefined;
 
   const { code, reason, command, loses } = report;
-  const isCritical = loses !== "" || otherHistoryCodes.includes(code);
+  const isCritical = loses !== "" || causeOf(code).mayHaveOwnWrites;
   return { message: reason, command, loses, isCritical };
 }
 
-/** Returns the cause and the directories in a `WaitingReport`; undefined if the value is not a valid report, or has no directories. */
+/** Returns the quarantine in a `WaitingReport`; undefined if the value is not a valid report, or has no directories. */
 export function quarantineOf(value: unknown): doctorpb.Quarantine | undefined {
   const report = decodeWaitingReport(value);
-  return report?.directories && { code: report.code, ...report.directories };
+  if (report?.directories === undefined) return undefined;
+
+  const { code, command, directories, comparison } = report;
+  const histories = comparison?.histories.map((history) => ({ ...history, hosts: [...history.hosts] })) ?? [];
+  const choices = (comparison?.choices ?? []).map(({ keep, loses, condition }) => {
+    return { keep, loses, condition, isSuggested: command === recoverCommand(directories.dataDir, keep) };
+  });
+  return { code, ...directories, histories, choices };
 }

@@ -5,8 +5,7 @@ import { formatId, formatLineage, type RemovalCause } from "../../state/membersh
 import type { JoinConfig } from "./first-start.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
 import { type StatusResponse, surveyPeers } from "./protocol.ts";
-import type { Quarantine } from "./quarantine.ts";
-import { removalQuarantine } from "./quarantine-causes.ts";
+import { type Quarantine, removalQuarantine } from "./wait-causes.ts";
 
 /** Whether a removed member restarts, and the quarantine to store before it restarts or exits. */
 export interface AfterRemoval {

@@ -23,6 +23,7 @@ import {
   statusOf,
   surveyPeers,
 } from "./protocol.ts";
+import type { WaitCode } from "./wait-causes.ts";
 import type { Waiting } from "./waiting.ts";
 
 /** The values of `--join` and `--bootstrap-expect`. */
@@ -182,7 +183,7 @@ export class FirstStart {
     return this.#waits(reason);
   }
 
-  async #needsOperator(code: string, reason: string): Promise<undefined> {
+  async #needsOperator(code: WaitCode, reason: string): Promise<undefined> {
     await this.#waiting.set({ code, reason, command: "", loses: "" });
     return undefined;
   }

@@ -29,9 +29,9 @@ import {
 } from "../../state/membership/index.ts";
 import { readSurvivor } from "../recovery/index.ts";
 import type { StatusResponse } from "./protocol.ts";
-import { type Quarantine, QuarantineError } from "./quarantine.ts";
-import { revertedQuarantine } from "./quarantine-causes.ts";
+import { QuarantineError } from "./quarantine.ts";
 import { respondToSurvivor } from "./recovery-peers.ts";
+import { leftBehindQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 
 /** The peer header that carries a member's generations. */
 export const generationHeader = "x-etcd-generation";
@@ -130,7 +130,7 @@ export class GenerationGuard implements PeerGuard {
 
   /** Stops the running member until an operator has chosen between its history and the one that `evidence` describes. */
   waitForChoice(evidence: string): void {
-    this.#quarantine(leftBehind(evidence));
+    this.#quarantine(leftBehindQuarantine(evidence));
   }
 
   /**
@@ -151,7 +151,7 @@ export class GenerationGuard implements PeerGuard {
 
     const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation, this.overruledIds));
     for (const verdict of verdicts)
-      if (verdict.action === "wait") throw new QuarantineError(leftBehind(verdict.reason));
+      if (verdict.action === "wait") throw new QuarantineError(leftBehindQuarantine(verdict.reason));
     return removers.find((_, at) => verdicts[at]!.action === "leave");
   }
 
@@ -204,18 +204,6 @@ function otherCopyRecovered(history: OwnHistory, missed: readonly Generation[]):
   // Ignore the loss that the recovery recorded. The recovery assumed that its own copy had the newest data, so that record says
   // nothing about this copy.
   if (hasWritesBeyond(history, { ...first, loss: "unknown" }))
-    return leftBehind(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
+    return leftBehindQuarantine(`${evidence}, which lacks this copy's client writes after index ${first.commit}`);
   return { ...revertedQuarantine(evidence), mayKeepData: false };
-}
-
-function leftBehind(reason: string): Quarantine {
-  return {
-    code: "generation",
-    reason:
-      `${reason}; save its keys with etcdutl export, then give up its history with etcdutl rejoin; or to keep that history, ` +
-      "stop the recovered members and move their data directories away, then run etcdutl rejoin --keep-data if the waiting " +
-      "members are a majority, or else recover the quorum here (docs/disaster-recovery.md)",
-    loses: "this member's writes after that index, which are set aside in its data directory",
-    mayKeepData: true,
-  };
 }

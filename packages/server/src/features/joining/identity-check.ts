@@ -3,17 +3,18 @@
  * It checks before the member sends a Raft message, and again while it runs, because the evidence may be unreachable at first.
  */
 import { assert } from "../../lib/assert.ts";
-import type { Identity, Member, MemberOptions, MemberPorts } from "../../member/index.ts";
+import type { Identity, Member, MemberOptions, MemberPorts, Resumption } from "../../member/index.ts";
 import { DiskError, type LinkHeaders, type PeerClient, type PeerGuard } from "../../ports/index.ts";
 import { formatId, type Membership } from "../../state/membership/index.ts";
 import type { Callers } from "./callers.ts";
 import { type IncarnationRecord, nextIncarnation, readIncarnations, writeIncarnations } from "./incarnation.ts";
 import { IncarnationGuard, type Verdict } from "./incarnation-guard.ts";
+import { isBehind } from "./log-summary.ts";
 import { checkMove } from "./move-check.ts";
 import { type Placement, participantOf } from "./protocol.ts";
-import { type Quarantine, QuarantineError } from "./quarantine.ts";
-import { copyQuarantine, revertedQuarantine, rivalQuarantine } from "./quarantine-causes.ts";
+import { QuarantineError } from "./quarantine.ts";
 import { findRival } from "./rival-cluster.ts";
+import { copyQuarantine, type Quarantine, revertedQuarantine, rivalQuarantine } from "./wait-causes.ts";
 import type { Waiting } from "./waiting.ts";
 
 /** The server's settings and state, and a callback that stops its member. */
@@ -64,14 +65,19 @@ export class IdentityCheck implements PeerGuard {
     return this.#guard?.refusal(peerId, headers);
   }
 
-  /** Records the operator's confirmation that the quarantined data is this member's current data. */
-  async overrule({ rivalId }: Quarantine): Promise<void> {
+  /** Records durably that the quarantined data is this member's current data, and on which terms it goes on. */
+  async overrule({ rivalId }: Quarantine, next: Resumption | undefined): Promise<void> {
     const { ports, options } = this.#parts;
     const record = await readIncarnations(ports.disk, options);
 
     const own = nextIncarnation(ports, { previous: record.own, supersedes: true });
     const ignoredClusters = rivalId === undefined ? record.ignoredClusters : [...record.ignoredClusters, rivalId];
-    await writeIncarnations(ports.disk, options, { ...record, own, ignoredClusters });
+
+    // The member may not have caught up since an earlier resumption, whose log it must still wait for.
+    const earlier = record.resumption;
+    const end = earlier && next && isBehind(next.end, earlier.end) ? earlier.end : next?.end;
+    const resumption = next && end ? { term: Math.max(next.term, earlier?.term ?? 0), end } : earlier;
+    await writeIncarnations(ports.disk, options, { ...record, own, ignoredClusters, resumption });
   }
 
   /** Rejects with a `QuarantineError` if the member must not run. Otherwise begins its next incarnation. */

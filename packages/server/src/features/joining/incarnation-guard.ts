@@ -140,14 +140,14 @@ export class IncarnationGuard implements PeerGuard {
     if (known !== undefined && isOutdated(candidate, known)) return this.#refuse(candidate, "reverted");
 
     const recorded = this.#parts.membership.member(id)?.peerUrls ?? [];
-    const hasMoved = !hasSameItems(recorded, candidate.peerUrls);
+    const hasNewUrls = !hasSameItems(recorded, candidate.peerUrls);
     const previous = this.#admitted.get(id);
     // If the candidate is an ancestor of the admitted incarnation, this may be a late request of a process that has exited. It must
     // prove that it runs before it displaces its successor.
     const mustRespond = previous?.ancestors.includes(candidate.token) === true;
-    if (!hasMoved && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
+    if (!hasNewUrls && !mustRespond && !this.#parts.isConnected(id)) return this.#admitUnlessOutdated(id, candidate);
 
-    const urls = new Set(hasMoved ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded);
+    const urls = new Set(hasNewUrls ? [...recorded, ...(previous?.peerUrls ?? [])] : recorded);
     const requests = [...urls].map((url) => requestStatus(this.#parts.client, { url, requester: {} }));
 
     this.#checking.add(id);

@@ -5,7 +5,7 @@
  * Invariant: a token is durable in `member/incarnation.json` before any peer sees it.
  */
 import { assert } from "../../lib/assert.ts";
-import { type MemberOptions, type MemberPorts, memberPaths } from "../../member/index.ts";
+import { type MemberOptions, type MemberPorts, memberPaths, type Resumption } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
@@ -26,6 +26,8 @@ export interface IncarnationRecord {
   readonly peers: ReadonlyMap<string, Incarnation>;
   /** The IDs of other clusters that list this server as their member, and that an operator has decided to ignore. */
   readonly ignoredClusters: readonly string[];
+  /** The terms on which the member last went on after its data was reverted. They bind every later start. */
+  readonly resumption: Resumption | undefined;
 }
 
 const ancestorsMax = 15;
@@ -86,7 +88,19 @@ export async function readIncarnations(disk: Disk, options: MemberOptions): Prom
     if (incarnation !== undefined) peers.set(id, incarnation);
   }
 
-  return { own: parseIncarnation(fields["own"]), peers, ignoredClusters: textsOf(fields["ignoredClusters"]) };
+  return {
+    own: parseIncarnation(fields["own"]),
+    peers,
+    ignoredClusters: textsOf(fields["ignoredClusters"]),
+    resumption: decodeResumption(fields["resumption"]),
+  };
+}
+
+function decodeResumption(value: unknown): Resumption | undefined {
+  const { term, end } = objectOf(value);
+  const { index, term: endTerm } = objectOf(end);
+  const isValid = typeof term === "number" && typeof index === "number" && typeof endTerm === "number";
+  return isValid ? { term, end: { index, term: endTerm } } : undefined;
 }
 
 /** Stores the record atomically and durably. */

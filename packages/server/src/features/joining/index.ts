@@ -1,7 +1,17 @@
+export { type Choice, describeHistory, type History, type Keep, recoverCommand } from "./choices.ts";
+export {
+  chooseHistory,
+  readWaiting,
+  requestReplacement,
+  type WaitingDirectory,
+  withdrawDecision,
+} from "./choose-history.ts";
 export { clusterNameOf } from "./cluster-name.ts";
 export type { JoinConfig } from "./first-start.ts";
 export { Joining, type JoiningOptions } from "./joining.ts";
+export { moveAside } from "./old-data.ts";
 export { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
 export { fieldsOf, json, jsonResponse, requestStatus, surveyPeers, textsOf } from "./protocol.ts";
-export { type Quarantine, requestRejoin } from "./quarantine.ts";
+export { requestRejoin } from "./quarantine.ts";
+export { causeOf, type Quarantine, waitCauses } from "./wait-causes.ts";
 export { decodeWaitingReport, type Waiting, type WaitingReport, waitingPage } from "./waiting.ts";

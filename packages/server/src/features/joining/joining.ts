@@ -6,7 +6,6 @@
 
 import { LogMismatchError } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
-import { waitMs } from "../../lib/wait.ts";
 import {
   type Identity,
   type Member,
@@ -18,6 +17,7 @@ import {
   RemovedMemberError,
   recordAction,
   type StartPlan,
+  whenFree,
 } from "../../member/index.ts";
 import type {
   LinkHeaders,
@@ -29,22 +29,25 @@ import type {
   PeerResponse,
 } from "../../ports/index.ts";
 import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
+import { ShortWalError } from "../../storage/wal/index.ts";
 import { findSupersessions, firstInForce } from "../recovery/index.ts";
 import { overruleFence, readOverruledSurvivors } from "../witness/index.ts";
-import { type AfterRemoval, decideAfterRemoval, reportedCause } from "./after-removal.ts";
+import { type AfterRemoval, decideAfterRemoval } from "./after-removal.ts";
 import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
-import { FirstStart, type JoinConfig, pauseMsAfter } from "./first-start.ts";
-import { GenerationGuard, type StoredHistory } from "./generation-guard.ts";
+import { copyOfMember } from "./describe-copy.ts";
+import { FirstStart, type JoinConfig } from "./first-start.ts";
+import { GenerationGuard } from "./generation-guard.ts";
 import { IdentityCheck } from "./identity-check.ts";
+import { readIncarnations } from "./incarnation.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
 import { LogGuard } from "./log-guard.ts";
 import { memberStatus } from "./member-status.ts";
 import { watchMembership } from "./membership-watch.ts";
-import { isCopyOf } from "./move-check.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
 import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
 import {
+  fieldsOf,
   joinPaths,
   joinStatuses,
   jsonResponse,
@@ -53,16 +56,18 @@ import {
   type Requester,
   type StatusResponse,
   statusOf,
+  statusResponse,
   surveyPeers,
   withTimeout,
 } from "./protocol.ts";
-import { awaitDecision, endQuarantine, type Quarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
-import { adviceFor } from "./quarantine-advice.ts";
-import { copyQuarantine, mismatchQuarantine, removalQuarantine } from "./quarantine-causes.ts";
+import { endQuarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
+import { QuarantineWait } from "./quarantine-wait.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
 import { recoveryPath } from "./recovery-peers.ts";
 import { Registrar } from "./registrar.ts";
+import { checkListedPeers, checkUnlistedPeers, ObsoleteDataError, type Restart } from "./restart-check.ts";
 import { readTermSamples } from "./term-samples.ts";
+import { copyQuarantine, mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 import { Waiting } from "./waiting.ts";
 
 /** `MemberOptions`, extended with the settings for joining a cluster. */
@@ -87,16 +92,6 @@ type StartMember<Ports, Started> = (
  */
 const restartCheckMs = 2_000;
 
-/** Thrown to abort a start if the data directory belongs to no current member. */
-class ObsoleteDataError extends Error {
-  readonly memberId: string;
-
-  constructor(memberId: string, reason: string) {
-    super(reason);
-    this.memberId = memberId;
-  }
-}
-
 /** Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run` once each. */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
@@ -120,6 +115,10 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   #network: PeerNetwork | undefined;
   #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
   #callbacks: MemberCallbacks | undefined;
+  #wait: QuarantineWait | undefined;
+  #logGuard: LogGuard | undefined;
+  /** Whether the member goes on after its data was reverted, and who has decided that. */
+  #resumedBy: "evidence" | "operator" | undefined;
   #hasFollowed = false;
   #isEnding = false;
 
@@ -129,12 +128,14 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#start = async (memberPorts, memberOptions, callbacks) => {
       const onStoreOpened = this.#loaded.bind(this);
       const storedSamples = await readTermSamples(ports.disk, options);
+      const { resumption } = await readIncarnations(ports.disk, options);
+      const resumed = { ...memberOptions, resumption, acceptsShortWal: this.#resumedBy !== undefined };
       const memberDir = memberPaths(options).member;
       this.#generation.overruledIds = await readOverruledSurvivors({ disk: ports.disk, memberDir });
 
       const member = await withAttemptMetrics(ports.metrics, (metrics) =>
         this.#generation.follow((onLogOpened) =>
-          start({ ...memberPorts, metrics }, memberOptions, { ...callbacks, onLogOpened, onStoreOpened }),
+          start({ ...memberPorts, metrics }, resumed, { ...callbacks, onLogOpened, onStoreOpened }),
         ),
       );
       this.#guardLog(member, storedSamples);
@@ -171,7 +172,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   respond({ path, body }: PeerRequest): Promise<PeerResponse> | undefined {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
-      return this.#status(body).then((status) => (status ? jsonResponse(200, status) : starting()));
+      return this.#status(body).then((status) => (status ? statusResponse(status) : starting()));
     if (path === recoveryPath) return Promise.resolve(this.#generation.respond(body));
     if (path === joinPaths.join) return this.#running?.registrar.respond(body) ?? Promise.resolve(starting());
     return undefined;
@@ -248,6 +249,7 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       storedSamples,
       quarantine: (quarantine) => this.restart(quarantine),
     });
+    this.#logGuard = guard;
     this.#guards.push(guard);
     member.cluster.filterMessages(guard);
   }
@@ -277,17 +279,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
   }
 
   #failed(error: Error): void {
-    if (!(error instanceof LogMismatchError)) return this.#callbacks?.onFatal(error);
-
-    const quarantine = mismatchQuarantine(error);
-    if (this.#options.join !== undefined || error.kind === "diverged") return this.restart(quarantine);
-
-    const advice =
-      "start the member on its current data, or if that is lost, run etcdctl member remove and member add for it, and start it on an empty data directory";
-    this.#callbacks?.onFatal(new Error(`${quarantine.reason}; ${advice}`, { cause: error }));
+    if (error instanceof LogMismatchError) this.restart(mismatchQuarantine(error));
+    else this.#callbacks?.onFatal(error);
   }
 
-  /** Repeats the start until the data directory is usable. Each retry follows an operator's decision, or starts with an empty directory. */
+  /** Repeats the start until the data directory is usable. Each retry follows a wait, or starts on an empty directory. */
   async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
     const { disk } = this.#ports;
     const { dataDir } = this.#options;
@@ -301,6 +297,8 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
       } catch (error) {
         if (error instanceof ObsoleteDataError) await this.#setAside(error.memberId, error.message);
         else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
+        else if (error instanceof ShortWalError && this.#resumedBy === undefined)
+          await writeQuarantine(disk, dataDir, revertedQuarantine(error.evidence));
         else throw error;
 
         // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits in quarantine
@@ -311,34 +309,44 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     }
   }
 
-  /** If the data directory is quarantined, waits for the operator's decision and carries out that decision. */
+  /** If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for that. */
   async #leaveQuarantine(): Promise<void> {
-    const { dataDir, walDir, join, initialCluster, absoluteDataDir = dataDir, absoluteWalDir = walDir } = this.#options;
-    const survey = (urls: readonly string[]) => this.#survey({}, urls);
-    const decided = await awaitDecision(this.#ports, {
-      dataDir,
+    const ports = this.#ports;
+    const options = this.#options;
+    const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
+
+    this.#resumedBy = undefined;
+    this.#wait = new QuarantineWait({
+      ports,
+      options,
       directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
-      nextStep: (quarantine) =>
-        adviceFor(quarantine, { absoluteDataDir, joinUrls: join?.urls, initialCluster, survey }),
-      canJoin: join !== undefined,
+      joinUrls: join?.urls,
+      client: this.#quickClient,
       waiting: this.waiting,
+      beginRecovery: () => this.#recovery.decideWhileWaiting(),
     });
-    if (decided === undefined) return;
+    const outcome = await this.#wait.run();
+    this.#wait = undefined;
+    if (outcome === undefined) return;
+    if (outcome.kind === "join") return this.#setAside("member", outcome.reason);
 
-    if (decided.decision === "rejoin")
-      return this.#setAside("member", decided.code === "removed" ? decided.reason : "etcdutl rejoin was run");
+    const { quarantine, resumption } = outcome;
+    const { fence, witnessId } = quarantine;
+    const isChosen = quarantine.decision === "keepData";
+    if (fence !== undefined)
+      await overruleFence({ disk: ports.disk, memberDir: memberPaths(options).member }, { witnessId, fence });
+    else if (isChosen || resumption !== undefined) await this.#identity.overrule(quarantine, resumption);
+    await endQuarantine(ports.disk, dataDir);
 
-    assert(decided.decision === "keepData", "only a decision ends a quarantine");
-    const { disk } = this.#ports;
-    const { fence, witnessId } = decided;
-    if (fence === undefined) await this.#identity.overrule(decided);
-    else await overruleFence({ disk, memberDir: memberPaths(this.#options).member }, { witnessId, fence });
-    await endQuarantine(disk, dataDir);
+    if (resumption !== undefined) this.#resumedBy = isChosen ? "operator" : "evidence";
+    ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
+    if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
   }
 
   async #setAside(label: string, reason: string): Promise<void> {
     const { disk, log, clock } = this.#ports;
-    const path = await setAside(disk, this.#options, `${label}-${Math.floor(clock.wallMs())}`);
+    const name = `${label}-${Math.floor(clock.wallMs())}`;
+    const path = await whenFree(this.#ports, this.#options.dataDir, () => setAside(disk, this.#options, name));
 
     log.warn("set the old data aside, to join as a new member", { reason, path });
     this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
@@ -394,16 +402,18 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     return planOf(intent).identity;
   }
 
-  async #opened({ memberId, clusterId }: Identity, isFresh: boolean): Promise<StartPlan | undefined> {
+  async #opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined> {
     const { disk } = this.#ports;
-    const requester = { id: formatId(memberId), clusterId: formatId(clusterId) };
+    const id = formatId(identity.memberId);
     const stored = await readIntent(disk, this.#options);
-    const intent = stored?.self.id === requester.id && stored.placement !== undefined ? stored : undefined;
+    const intent = stored?.self.id === id && stored.placement !== undefined ? stored : undefined;
     this.#intent = intent;
     if (stored !== undefined && !stored.hasWal) await writeIntent(disk, this.#options, { ...stored, hasWal: true });
     if (isFresh && intent === undefined)
-      throw new ObsoleteDataError(requester.id, `the first start of member ${requester.id} was interrupted`);
-    if (this.#firstStart === undefined && !this.#recovery.isRecovering) await this.#checkRestart(requester);
+      throw new ObsoleteDataError(id, `the first start of member ${id} was interrupted`);
+
+    const restart = this.#recovery.isRecovering ? undefined : this.#restartOf(identity);
+    if (restart !== undefined) await checkListedPeers(restart);
     return isFresh ? planOf(intent!) : undefined;
   }
 
@@ -417,53 +427,25 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: this.#options });
     if (superseded !== undefined) throw new QuarantineError(superseded.stop);
 
-    // Also ask the members that `--join` does not list whether this member was removed. After machines were replaced, `--join` may
-    // omit the survivor of a quorum recovery, and the members that the recovery removed could otherwise elect their own leader.
-    if (this.#options.join !== undefined && this.#firstStart === undefined && !isForced) {
-      const requester = { id: formatId(identity.memberId), clusterId: formatId(identity.clusterId) };
-      const peerUrls = membership.members.flatMap((one) => (one.id === identity.memberId ? [] : one.peerUrls));
-      const unlisted = peerUrls.filter((url) => !this.#options.join?.urls.includes(url));
-      if (unlisted.length > 0) await this.#checkRemoval(requester, unlisted, { membership, appliedIndex });
-    }
+    const restart = isForced ? undefined : this.#restartOf(identity);
+    if (restart !== undefined) await checkUnlistedPeers(restart, { membership, appliedIndex });
 
     return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
   }
 
-  /**
-   * Asks the peers whether this member was removed, and throws if it was. Otherwise returns the responses from this member's
-   * cluster. Waits while a peer runs a quorum recovery.
-   */
-  async #checkRemoval(
-    requester: Required<Requester>,
-    urls: readonly string[],
-    stored?: StoredHistory,
-  ): Promise<StatusResponse[]> {
-    const { clock, log } = this.#ports;
-    let responses = await this.#survey(requester, urls);
-    for (let round = 0; responses.some(({ status }) => status?.state === "recovering"); round++) {
-      if (round === 0) log.warn("waiting for a peer that recovers from quorum loss");
-      await waitMs(clock, pauseMsAfter(round));
-      responses = await this.#survey(requester, urls);
-    }
-
-    const own = responses.filter(({ status }) => status?.clusterId === requester.clusterId);
-    const remover = await this.#generation.findRemover(own, { ports: this.#ports, options: this.#options }, stored);
-    const cause = remover && reportedCause(own);
-    if (cause !== undefined) throw new QuarantineError(removalQuarantine(cause, this.#options.join!));
-    if (remover !== undefined)
-      throw new ObsoleteDataError(requester.id, `${remover.url} reports that member ${requester.id} was removed`);
-
-    return own;
-  }
-
-  /** Throws if the peers in `--join` show that this member must not start with its current data directory. */
-  async #checkRestart(requester: Required<Requester>): Promise<void> {
-    const own = await this.#checkRemoval(requester, this.#options.join?.urls ?? []);
-
-    const recorded = [...new Set(own.flatMap(({ status }) => status!.requesterUrls))];
-    const self = { id: requester.id, peerUrls: this.#options.advertisePeerUrls };
-    const copy = (await this.#survey({}, recorded)).find(({ status }) => status && isCopyOf(status, self));
-    if (copy !== undefined) throw new QuarantineError(copyQuarantine(`member ${self.id} is running at ${copy.url}`));
+  /** Returns the arguments for the checks of a restart; undefined at a first start, and without `--join`. */
+  #restartOf(identity: Identity): Restart | undefined {
+    const options = this.#options;
+    const { join } = options;
+    if (join === undefined || this.#firstStart !== undefined) return undefined;
+    return {
+      ports: this.#ports,
+      options,
+      join,
+      identity,
+      generation: this.#generation,
+      survey: this.#survey.bind(this),
+    };
   }
 
   #survey(requester: Requester, all: readonly string[]): Promise<StatusResponse[]> {
@@ -479,10 +461,16 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const waiting = this.waiting.report;
     const empty = this.#firstStart?.status;
     if (empty !== undefined) return { ...empty, waiting };
-    if (waiting !== undefined) return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting });
+    if (waiting !== undefined)
+      return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting, copy: this.#wait?.own });
     if (member === undefined) return undefined;
     const placement = this.#intent?.placement;
-    return { ...(await memberStatus(member, { body, placement })), incarnation: this.#identity.token };
+    const status = { ...(await memberStatus(member, { body, placement })), incarnation: this.#identity.token };
+
+    const { raftLog } = this.#generation;
+    if (fieldsOf(body)["wantsCopy"] !== true || raftLog === undefined || this.#logGuard === undefined) return status;
+    const isChosen = this.#resumedBy === "operator" && !this.#hasFollowed;
+    return { ...status, copy: copyOfMember(member, { ...this.#logGuard.summary, raftLog, isChosen }) };
   }
 }
 

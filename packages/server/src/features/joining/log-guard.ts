@@ -5,6 +5,7 @@
  *
  * Invariants:
  * - A member helps to elect no candidate, itself included, that lacks an entry which a peer has reported as committed.
+ * - Nor, after its data was reverted, one that is behind the longest log that it then found (`Resumption`).
  * - A member that has just started lets a connected voter with a later log win, if that takes at most three election timeouts.
  * - A member stops, and keeps its data, if a peer has continued with a history that lacks one of the member's committed entries.
  * - A member stops, and keeps its data, if its entries of a term come from a different leader than the cluster's
@@ -36,9 +37,8 @@ import {
   termStartsMax,
   termStartsUpTo,
 } from "./log-summary.ts";
-import type { Quarantine } from "./quarantine.ts";
-import { divergedQuarantine } from "./quarantine-causes.ts";
 import { TermSamples } from "./term-samples.ts";
+import { divergedQuarantine, type Quarantine } from "./wait-causes.ts";
 
 const header = "x-etcd-log";
 const samplesHeader = "x-etcd-log-samples";
@@ -103,12 +103,20 @@ export class LogGuard implements PeerGuard, MessageFilter {
     member.events.entriesApplied.subscribe((entries) => this.#follow(entries));
   }
 
+  /** The summary of this member's log, and the samples of its recent terms. */
+  get summary(): { readonly log: LogSummary; readonly samples: readonly EntrySample[] } {
+    return {
+      log: { end: this.#end(), commit: this.#commit, termStarts: this.#termStarts },
+      samples: this.#samples.all,
+    };
+  }
+
   headers(): Record<string, string> {
     const { appliedIndex, leaderId } = this.#parts.member;
     if (appliedIndex < this.#forcedIndex) return {};
 
     return {
-      [header]: formatLogSummary({ end: this.#end(), commit: this.#commit, termStarts: this.#termStarts }),
+      [header]: formatLogSummary(this.summary.log),
       [samplesHeader]: formatSamples(this.#samples.all),
       ...(leaderId !== 0n && { [leaderHeader]: formatId(leaderId) }),
     };
@@ -159,6 +167,9 @@ export class LogGuard implements PeerGuard, MessageFilter {
 
     // Let the request pass if the candidate's log is behind this member's, because Raft itself refuses such a candidate.
     if (isBehind(candidate, this.#end())) return true;
+
+    const { resumption } = member.options;
+    if (resumption !== undefined && isBehind(candidate, resumption.end)) return false;
 
     const peers = [...this.#peers].filter(([id]) => membership.member(id) !== undefined);
     const ahead = peers.find(([, { commit }]) => isBehind(candidate, commit));

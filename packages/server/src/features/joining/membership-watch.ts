@@ -48,7 +48,7 @@ export async function watchMembership(member: Member, options: WatchOptions): Pr
 
   await waitMs(clock, intervalMs);
   while (!member.lifetime.isOver) {
-    const isAdrift = !update.isSettled || !isFollowing(member) || hasMoved(member);
+    const isAdrift = !update.isSettled || !isFollowing(member) || hasNewUrls(member);
     if (!isAdrift && clock.nowMs() >= searchAtMs) void search().catch((error: Error) => member.fail(error));
 
     const peers = isAdrift ? await consultPeers(member, options) : [];
@@ -72,7 +72,7 @@ function isFollowing({ leaderId, membership, memberId }: Member): boolean {
   return leaderId !== 0n && membership.member(memberId)?.isLearner === false;
 }
 
-function hasMoved({ membership, memberId, options }: Member): boolean {
+function hasNewUrls({ membership, memberId, options }: Member): boolean {
   const recorded = membership.member(memberId)?.peerUrls;
   return recorded !== undefined && !hasSameItems(recorded, options.advertisePeerUrls);
 }

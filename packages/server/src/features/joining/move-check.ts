@@ -6,7 +6,7 @@ import { waitMs } from "../../lib/wait.ts";
 import type { Clock, PeerClient } from "../../ports/index.ts";
 import { hasSameItems, type Participant, type PeerStatus, surveyPeers } from "./protocol.ts";
 import { QuarantineError } from "./quarantine.ts";
-import { copyQuarantine } from "./quarantine-causes.ts";
+import { copyQuarantine } from "./wait-causes.ts";
 import type { Waiting } from "./waiting.ts";
 
 /** A starting member with its advertised URLs, its stored member list, and the URLs of `--join`. */
@@ -24,6 +24,11 @@ export function isCopyOf({ self }: PeerStatus, own: { id: string; peerUrls: read
   return self?.id === own.id && !hasSameItems(self.peerUrls, own.peerUrls);
 }
 
+/** Returns whether a server has none of the addresses that the member list records for its member. */
+export function hasMoved(recorded: readonly string[], advertised: readonly string[]): boolean {
+  return !sharesAddress(recorded, advertised);
+}
+
 /**
  * Checks a member that starts at a new address. Rejects with a `QuarantineError` if the member is still running at its old
  * address. Waits while its old peers are running and `--join` leads to none of them, because that is what a member of a cloned
@@ -34,7 +39,7 @@ export async function checkMove(
   { self, clusterId, members, listed }: Move,
 ): Promise<void> {
   const recorded = members.find(({ id }) => id === self.id)?.peerUrls;
-  if (recorded === undefined || members.length === 1 || sharesAddress(recorded, self.peerUrls)) return;
+  if (recorded === undefined || members.length === 1 || !hasMoved(recorded, self.peerUrls)) return;
 
   const oldUrls = members.flatMap(({ peerUrls }) => peerUrls);
   const newUrls = listed.filter((url) => !self.peerUrls.includes(url));
@@ -54,7 +59,8 @@ export async function checkMove(
 
     const reason =
       "this member has a new address, and --join leads to no running member of its cluster: " +
-      `if it has moved, add ${oldUrls.join(",")} to --join; if it is a clone, delete its data directory`;
+      `if it has moved, add ${oldUrls.join(",")} to --join; if it is a clone, delete its data directory, or stop it ` +
+      "and make it a test cluster with etcdutl recover --as-copy (recover-quorum --drill)";
     await waiting.set({ code: "unlisted-cluster", reason, command: "", loses: "" });
     await waitMs(clock, pollMs);
   }

@@ -8,22 +8,25 @@ import type { Disk } from "../../ports/index.ts";
 const removing = "removing-";
 const removed = "removed-";
 
-/** Moves the member's files to `removed-<label>`, and returns that path. */
-export async function setAside(disk: Disk, options: MemberOptions, label: string): Promise<string> {
+type Directories = Pick<MemberOptions, "dataDir" | "walDir">;
+
+/** Locks the data directory, and calls `moveAside`. */
+export async function setAside(disk: Disk, options: Directories, label: string): Promise<string> {
+  const lock = await disk.lockDirectory(options.dataDir);
+  return moveAside(disk, options, label).finally(() => lock.release());
+}
+
+/** Moves the member's files to `removed-<label>`, and returns that path. The caller holds the lock of the directory. */
+export async function moveAside(disk: Disk, options: Directories, label: string): Promise<string> {
   const { dataDir } = options;
-  const lock = await disk.lockDirectory(dataDir);
-  try {
-    await disk.rename(memberPaths(options).member, `${dataDir}/${removing}${label}`);
-    await disk.syncDirectory(dataDir);
-    await finishSettingAside(disk, options);
-  } finally {
-    await lock.release();
-  }
+  await disk.rename(memberPaths(options).member, `${dataDir}/${removing}${label}`);
+  await disk.syncDirectory(dataDir);
+  await finishSettingAside(disk, options);
   return `${dataDir}/${removed}${label}`;
 }
 
 /** Completes an interrupted `setAside`, if there is one. */
-export async function finishSettingAside(disk: Disk, { dataDir, walDir }: MemberOptions): Promise<void> {
+export async function finishSettingAside(disk: Disk, { dataDir, walDir }: Directories): Promise<void> {
   const name = (await namesIn(disk, dataDir)).find((one) => one.startsWith(removing));
   if (name === undefined) return;
   const target = removed + name.slice(removing.length);

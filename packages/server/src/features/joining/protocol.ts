@@ -13,6 +13,7 @@ import {
   type RemovalCause,
   removalCauses,
 } from "../../state/membership/index.ts";
+import { type DataCopy, decodeCopy, encodeCopy } from "./data-copy.ts";
 import { decodeWaitingReport, type WaitingReport } from "./waiting.ts";
 
 /** The paths of the status request and the join request on the peer port. */
@@ -72,6 +73,8 @@ export interface PeerStatus {
   /** Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that added it. */
   readonly isRequesterRemoved: boolean;
   readonly removalCause: RemovalCause | undefined;
+  /** The responder's data, if the requester wants it. Releases before 1.3 do not send it. */
+  readonly copy: DataCopy | undefined;
 }
 
 /** The status that a peer URL returned, or the error that prevented it. */
@@ -134,6 +137,7 @@ export function withTimeout(client: PeerClient, { clock, timeoutMs }: { clock: C
 export interface Requester {
   readonly id?: string;
   readonly clusterId?: string;
+  readonly wantsCopy?: boolean;
 }
 
 /** Requests the status of all URLs, and also of the leader if the responses name a leader at another URL. */
@@ -177,6 +181,11 @@ export function statusOf(fields: Partial<PeerStatus> & { readonly state: PeerSta
   return { ...decodeStatus({ state: fields.state })!, ...fields };
 }
 
+/** Returns the response that carries a status. */
+export function statusResponse(status: PeerStatus): PeerResponse {
+  return jsonResponse(joinStatuses.ok, { ...status, copy: status.copy && encodeCopy(status.copy) });
+}
+
 function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
   const state = states.find((one) => one === fields["state"]);
   if (state === undefined) return undefined;
@@ -197,6 +206,7 @@ function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
     requesterUrls: decodeUrls(fields["requesterUrls"]) ?? [],
     hasRequesterServed: fields["hasRequesterServed"] === true,
     isRequesterRemoved: fields["isRequesterRemoved"] === true,
+    copy: decodeCopy(fields["copy"]),
   };
 }
 

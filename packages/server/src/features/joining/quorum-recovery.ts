@@ -32,8 +32,10 @@ import {
   stateOf,
   writeRequest,
 } from "../recovery/index.ts";
+import { recoverCommand } from "./choices.ts";
+import { hasMoved } from "./move-check.ts";
 import type { StatusResponse } from "./protocol.ts";
-import { etcdutlCommand, readQuarantine } from "./quarantine.ts";
+import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
 
 /** How long the member on which a quorum recovery runs looks for peers that would make the recovery unnecessary or harmful. */
@@ -89,13 +91,22 @@ export class QuorumRecovery {
       // Do not cancel a drill, because an ordinary start would run the copy as a member of the original cluster.
       if (refusal !== undefined && request?.isDrill === true)
         throw new Error(
-          `cannot start the recovery drill: ${refusal}; to withdraw it, run ${etcdutlCommand("recover-quorum", dataDir)} --cancel`,
+          `cannot start the recovery drill: ${refusal}; to withdraw it, run ${recoverCommand(dataDir)} --cancel`,
         );
       if (refusal !== undefined) await this.cancel(refusal);
     } finally {
       await lock.release();
     }
     assert(!this.isRecovering || this.#terms !== undefined, "a requested recovery has passed its checks");
+  }
+
+  /** Checks a request that `etcdutl recover` has made while the server waits. Resolves with whether a recovery begins. */
+  async decideWhileWaiting(): Promise<boolean> {
+    const { ports, options } = this.#parts;
+    if ((await readRequest(ports.disk, options.dataDir))?.isImmediate !== true) return false;
+
+    await this.decide();
+    return this.isRecovering;
   }
 
   /**
@@ -143,12 +154,12 @@ export class QuorumRecovery {
 
     const id = parseId(request.generation ?? "") ?? ports.random.uint64() | 1n;
     if (isInterrupted(survivor, id)) {
-      this.#terms = { id, loss: "unknown", keepsWholeLog: true };
+      this.#terms = { id, loss: "unknown", keepsWholeLog: true, hasNewAddress: this.#hasMoved(survivor) };
       return undefined;
     }
 
-    const hasMoved = this.#hasMoved(survivor);
-    if (request.isDrill === true && !hasMoved)
+    const isMoved = this.#hasMoved(survivor);
+    if (request.isDrill === true && !isMoved)
       return "it has the peer URL of the original member: change --initial-advertise-peer-urls";
 
     const state = stateOf(survivor);
@@ -156,7 +167,7 @@ export class QuorumRecovery {
       await writeRequest(ports.disk, options.dataDir, { ...request, state, generation: formatId(id) });
     else if (request.state !== state) return `it was requested for ${request.state}, but this is ${state}`;
 
-    const recovery = { survivor, generationId: id, request, hasMoved };
+    const recovery = { survivor, generationId: id, request, hasMoved: isMoved };
     return (await this.#checkPeers(recovery)) ?? (await this.#begin(recovery));
   }
 
@@ -171,7 +182,7 @@ export class QuorumRecovery {
     if (original !== undefined && folderOf(original) === folderOf(backupUrlOf(ports) ?? ""))
       throw new Error(
         "a recovery drill must not write to the original cluster's backup: remove or change --backup-url; " +
-          `if this is no drill, run ${etcdutlCommand("recover-quorum", dataDir)} --cancel, and delete any file member/DRILL`,
+          `if this is no drill, run ${recoverCommand(dataDir)} --cancel, and delete any file member/DRILL`,
       );
   }
 
@@ -185,12 +196,12 @@ export class QuorumRecovery {
     // Do not cancel the recovery of a removed member here: its start fails with the usual error of --force-new-cluster.
     if (survivor === undefined || survivor.membership.isRemoved(survivor.memberId)) return undefined;
 
-    const hasMoved = this.#hasMoved(survivor);
-    const isRepeated = !hasMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
+    const isMoved = this.#hasMoved(survivor);
+    const isRepeated = !isMoved && (await readTextFile(ports.disk, flagMarkPath(options))) === options.dataDir;
     if (isRepeated && (await this.#isLeftOver(survivor)))
-      return "--force-new-cluster is left over from the last start: remove the flag; to recover again, use etcdutl recover-quorum";
+      return "--force-new-cluster is left over from the last start: remove the flag; to recover again, use etcdutl recover --keep this";
 
-    return this.#begin({ survivor, generationId: ports.random.uint64() | 1n, request: undefined, hasMoved });
+    return this.#begin({ survivor, generationId: ports.random.uint64() | 1n, request: undefined, hasMoved: isMoved });
   }
 
   /**
@@ -210,15 +221,15 @@ export class QuorumRecovery {
   }
 
   /** Returns the reason if a peer shows that the recovery would split the cluster, or lose writes needlessly. */
-  async #checkPeers({ survivor, request, hasMoved }: ForcedRecovery): Promise<string | undefined> {
+  async #checkPeers({ survivor, request }: ForcedRecovery): Promise<string | undefined> {
     const { ports, options, survey } = this.#parts;
 
-    const skipsPeers = hasMoved || request?.acceptsLoss === true;
+    // The copy of a drill becomes a separate cluster, whatever the original's members do.
+    const isDrill = request?.isDrill === true;
+    const skipsPeers = isDrill || request?.acceptsLoss === true;
     const peers = skipsPeers ? [] : await findRecoveryPeers(ports, { survivor, timeoutMs: peerSearchMs });
 
-    // Do not ask the peers if the data has moved: a copy at another address becomes a separate cluster, whatever the original's
-    // members do.
-    const urls = hasMoved ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
+    const urls = isDrill ? [] : survivor.membership.members.flatMap(({ peerUrls }) => peerUrls);
     for (const { url, status } of await survey(urls)) {
       const isOwn = status?.self?.peerUrls.some((one) => options.advertisePeerUrls.includes(one)) === true;
       if (status?.isLeader === true && status.clusterId === formatId(survivor.clusterId))
@@ -242,13 +253,14 @@ export class QuorumRecovery {
     if (recovery.request?.isDrill === true && backupUrl !== undefined) await markDrill(disk, dataDir, backupUrl);
 
     const keepsWholeLog = recovery.request !== undefined || clearance.loss === "none";
-    this.#terms = { id: recovery.generationId, ...clearance, keepsWholeLog };
+    const hasNewAddress = recovery.request !== undefined && recovery.hasMoved;
+    this.#terms = { id: recovery.generationId, ...clearance, keepsWholeLog, hasNewAddress };
     return undefined;
   }
 
   #hasMoved({ membership, memberId }: Survivor): boolean {
     const recorded = membership.member(memberId)?.peerUrls ?? [];
-    return !recorded.some((url) => this.#parts.options.advertisePeerUrls.includes(url));
+    return hasMoved(recorded, this.#parts.options.advertisePeerUrls);
   }
 }
 

@@ -3,10 +3,12 @@
  * exiting would only make a supervisor start it again.
  */
 import type { HttpResponse, Logger } from "../../ports/index.ts";
+import { type Comparison, decodeComparison } from "./choices.ts";
+import type { WaitCode } from "./wait-causes.ts";
 
 /** Explains why a server waits, and how to end the wait. */
 export interface WaitingReport {
-  /** A stable name for the cause, such as `copy`. */
+  /** A stable name for the cause, such as `copy`: a `WaitCode`, unless the report is from a later release. */
   readonly code: string;
   readonly reason: string;
   /** The command that the operator should run on the member's host. Empty if `reason` asks to change the flags instead. */
@@ -15,6 +17,8 @@ export interface WaitingReport {
   readonly loses: string;
   /** The directories of a quarantined member. Absent for any other wait, and in the reports of earlier releases. */
   readonly directories?: QuarantinedDirectories;
+  /** The histories and choices of a quarantined member. Absent like `directories`, and before release 1.3. */
+  readonly comparison?: Comparison | undefined;
 }
 
 /** The absolute paths of a quarantined member's directories. `walDir` is empty without `--wal-dir`. */
@@ -40,11 +44,12 @@ export class Waiting {
   }
 
   /** Begins a wait or updates its report. A reason is logged once. */
-  async set(report: WaitingReport): Promise<void> {
+  async set(report: WaitingReport & { readonly code: WaitCode }): Promise<void> {
     const before = this.#report;
     this.#report = report;
 
-    if (report.reason !== before?.reason) this.#log.error("waiting for an operator", { ...report });
+    const { comparison: _, ...logged } = report;
+    if (report.reason !== before?.reason) this.#log.error("waiting for an operator", logged);
     if (before === undefined) await this.onChanged(true);
   }
 
@@ -67,11 +72,12 @@ export function waitingPage(waiting: WaitingReport | undefined, path: string): H
 
 /** Validates a report from JSON. Returns undefined if it is malformed. */
 export function decodeWaitingReport(value: unknown): WaitingReport | undefined {
-  const { code, reason, command, loses, directories } = (value ?? {}) as Record<string, unknown>;
+  const { code, reason, command, loses, directories, comparison } = (value ?? {}) as Record<string, unknown>;
   if (typeof code !== "string" || typeof reason !== "string") return undefined;
   if (typeof command !== "string" || typeof loses !== "string") return undefined;
 
   const { dataDir, walDir } = (directories ?? {}) as Record<string, unknown>;
   const hasDirectories = typeof dataDir === "string" && typeof walDir === "string";
-  return { code, reason, command, loses, ...(hasDirectories && { directories: { dataDir, walDir } }) };
+  const quarantined = hasDirectories && { directories: { dataDir, walDir }, comparison: decodeComparison(comparison) };
+  return { code, reason, command, loses, ...quarantined };
 }

@@ -102,7 +102,7 @@ function refusalOf(survivor: Survivor, { witness, superseded, acceptsLoss, isDri
     return "this member was removed from its cluster: recover from another one";
   if (acceptsLoss || isDrill) return undefined;
 
-  const override = "etcdutl recover-quorum --accept-data-loss";
+  const override = "etcdutl recover --keep this --accept-data-loss";
   if (superseded[0] !== undefined) return `${superseded[0].cause}: join it, or if it is lost too, use ${override}`;
   if (witness instanceof UnfinishedWatchError)
     return "the witness failed before it showed whether other members are running: try again";
@@ -115,7 +115,7 @@ function refusalOf(survivor: Survivor, { witness, superseded, acceptsLoss, isDri
 
   const running = describeRunning(survivor, witness);
   if (witness.isCopy)
-    return `${running}, and this data is an outdated copy: for a drill, use etcdutl recover-quorum --drill; to stop that cluster and discard its writes, use ${override}`;
+    return `${running}, and this data is an outdated copy: for a drill, use etcdutl recover --as-copy; to stop that cluster and discard its writes, use ${override}`;
   return `${running}: repair the link and start this member as usual; to stop that cluster and discard its writes, use ${override}`;
 }
 
@@ -127,14 +127,14 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
   if (witness.rivalId !== undefined)
     return (
       `fenced by a recovery on ${rivalOf(survivor, witness.rivalId)}, whose cluster would STOP, and lose its writes since then. ` +
-      "If a majority waits as fenced, etcdutl rejoin --keep-data on each member keeps its history without a recovery."
+      "If a majority waits as fenced, etcdutl recover --keep this on each member keeps its history without a recovery."
     );
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
   const fate = `${copy} The recovery fences and drops the witness`;
   if (witness.mayBeServing) return `${describeRunning(survivor, witness)}.${fate}, which STOPS that cluster.`;
 
-  const quietFate = `${fate}, so for a drill on a copy, add --drill.`;
+  const quietFate = `${fate}, so for a drill on a copy, use etcdutl recover --as-copy.`;
   if (witness.holderId === undefined) return `no other member holds it.${quietFate}`;
   return `member ${nameOf(survivor, witness.holderId)} went on without this data, and has stopped using the witness, unless that is full.${quietFate}`;
 }
@@ -153,7 +153,7 @@ function describeBackup({ index, commit }: Survivor, backup: BackupFinding | und
 
   const end = `index ${backup.index} (revision ${backup.revision}, ${new Date(backup.timeMs).toISOString()})`;
   if (backup.index > index)
-    return `HAS MORE, up to ${end}. To keep those writes, use etcdutl snapshot restore instead.`;
+    return `HAS MORE, up to ${end}. To keep those writes, use etcdutl recover --keep backup instead.`;
   if (backup.laterTimeline !== undefined)
     return `may have more on timeline ${backup.laterTimeline}, which ends later. This member's timeline ends at ${end}.`;
   if (backup.index > commit)

@@ -26,6 +26,8 @@ export interface RecoveryRequest {
   readonly acceptsLoss?: boolean;
   /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
   readonly isDrill?: boolean;
+  /** Whether a server that waits carries the request out at once, instead of at its next start. */
+  readonly isImmediate?: boolean;
   /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
   readonly backupIndex?: number | undefined;
   /** The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is serving. */
@@ -57,6 +59,7 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     loss: lossLevels.find((level) => level === fields["loss"]),
     acceptsLoss: fields["acceptsLoss"] === true,
     isDrill: fields["isDrill"] === true,
+    isImmediate: fields["isImmediate"] === true,
     backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
     othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
     stoppedTokens: textsByKey(fields["stoppedTokens"]),

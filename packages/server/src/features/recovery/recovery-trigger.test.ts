@@ -48,3 +48,10 @@ test("discardIfQuorate() deletes the recover-quorum file if there is a quorum, a
   assert.equal((await shutDown(""))?.acceptsLoss, false);
   assert.equal((await shutDown("accept-data-loss\n"))?.acceptsLoss, true);
 });
+
+test("a file that names another choice than this member's data requests no quorum recovery", async () => {
+  const cluster = await BareCluster.start(1);
+  const host = cluster.hosts[0]!;
+  assert.equal(await cluster.finish(touch(cluster, host, { text: "cluster\n" }).trigger.consume()), "cluster");
+  assert.equal(await touch(cluster, host, { text: "backup\n" }).restart(), undefined);
+});

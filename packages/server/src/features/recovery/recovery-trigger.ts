@@ -1,7 +1,7 @@
 /**
  * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the
  * container's first process locks the data directory, and creates this file instead. If the file contains `accept-data-loss`, it
- * acts like that flag.
+ * acts like that flag. If it contains `cluster`, it stands for `etcdutl recover --keep cluster` instead.
  *
  * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a working
  * quorum, and is invalid once the log has advanced.
@@ -38,20 +38,24 @@ export class RecoveryTrigger {
 
   /**
    * Turns the `recover-quorum` file, if it exists, into a recovery request or discards it. Call it before every start, even on an
-   * empty volume.
+   * empty volume. Resolves with `cluster` if the file asks for that choice, which the caller must then store.
    */
-  async consume(): Promise<void> {
+  async consume(): Promise<"cluster" | undefined> {
     const { disk } = this.#ports;
     const text = await readTextFile(disk, this.#path);
-    if (text === undefined) return;
+    if (text === undefined) return undefined;
 
-    const obstacle = await this.#obstacle();
-    if (obstacle !== undefined) return this.#discard(obstacle);
+    const choice = text.trim();
+    const obstacle = choice === "backup" ? "this file cannot restore a backup" : await this.#obstacle();
+    if (obstacle !== undefined) return this.#discard(obstacle).then(() => undefined);
 
     // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice splits the
     // cluster.
     await this.#remove();
-    await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: text.trim() === "accept-data-loss" });
+    if (choice === "cluster") return choice;
+
+    await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: choice === "accept-data-loss" });
+    return undefined;
   }
 
   /** Calls `discardIfQuorate` every second, until the member stops. */

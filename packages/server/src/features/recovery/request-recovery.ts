@@ -1,6 +1,6 @@
 /** Implements `etcdutl recover-quorum`: reports what a recovery would lose, and asks the member's next start to carry it out. */
 import { memberPaths } from "../../member/index.ts";
-import type { ObjectStore } from "../../ports/index.ts";
+import type { Disk, ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
 import { consultBackup } from "./consult-backup.ts";
@@ -33,6 +33,8 @@ export interface RecoveryOptions extends Locations {
   /** Whether the data directory is a copy that becomes a separate cluster, and leaves the witness to its original. */
   readonly isDrill?: boolean;
   readonly isDryRun?: boolean;
+  /** Whether a server that waits recovers at once, instead of at its next start. */
+  readonly isImmediate?: boolean;
 }
 
 /** The result of the command. Only `scheduled` affects the next start; `planned` is the result of a dry run. */
@@ -46,7 +48,7 @@ export interface RecoveryResult {
 /** Requests the recovery of a stopped member. The caller holds the lock of the data directory. Rejects if the data is corrupt. */
 export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
   const { disk } = ports;
-  const { dataDir, once, isDryRun = false } = options;
+  const { dataDir, once, isDryRun = false, isImmediate = false } = options;
   if (once !== undefined && (await isTokenUsed(disk, { dataDir, once }))) return { outcome: "tokenUsed", lines: [] };
 
   const { request, ...result } = await prepare(ports, options);
@@ -54,10 +56,20 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
 
   // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash between the two
   // steps.
-  if (request !== undefined) await writeRequest(disk, dataDir, request);
+  if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate });
   // A refused recovery also uses up the `--once` token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });
   return request === undefined ? result : { ...result, outcome: "scheduled" };
+}
+
+/** Returns the locations that the operator has given, or else those that the member's last start has recorded. */
+export async function locationsOf(disk: Disk, { dataDir, isDrill, ...given }: RecoveryOptions): Promise<Locations> {
+  const known = await readLocations(disk, dataDir);
+
+  // The WAL directory that a drill's copy has recorded is that of its original.
+  const hasOwnWal = isDrill === true || (await Wal.exists(disk, memberPaths({ dataDir }).wal));
+  const walDir = given.walDir ?? (hasOwnWal ? undefined : known.walDir);
+  return { walDir, backupUrl: given.backupUrl ?? known.backupUrl };
 }
 
 type Prepared = RecoveryResult & { readonly request?: RecoveryRequest };
@@ -68,13 +80,10 @@ async function prepare(ports: RequestPorts, options: RecoveryOptions): Promise<P
   const paths = memberPaths({ dataDir, walDir: undefined });
   if ((await disk.stat(paths.store)) === undefined) return { outcome: "noData", lines: [] };
 
-  // The WAL directory that a drill's copy has recorded is that of its original.
-  const known = await readLocations(disk, dataDir);
-  const walDir = options.walDir ?? (isDrill || (await Wal.exists(disk, paths.wal)) ? undefined : known.walDir);
+  const { walDir, backupUrl } = await locationsOf(disk, options);
   const survivor = await readSurvivor(ports, { dataDir, walDir });
   if (survivor?.index === 0) return { outcome: "noData", lines: [] };
-  if (survivor !== undefined)
-    return assess(ports, { survivor, acceptsLoss, isDrill, backupUrl: options.backupUrl ?? known.backupUrl });
+  if (survivor !== undefined) return assess(ports, { survivor, acceptsLoss, isDrill, backupUrl });
 
   if (options.walDir !== undefined) throw new Error(`${options.walDir} holds no WAL: check --wal-dir`);
   const lines = ["Loses: any write that this member lacks. Its WAL was not found: add --wal-dir for a full report."];

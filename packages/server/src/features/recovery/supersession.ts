@@ -17,10 +17,6 @@ import type { Directories } from "./survivor.ts";
 const readMsMax = 2_000;
 
 const loses = "the writes that the other cluster lacks, which are set aside in this data directory";
-const choice =
-  "save this member's keys with etcdutl export, then join that cluster with etcdutl rejoin; or to keep this history and stop that " +
-  "cluster, run etcdutl rejoin --keep-data if the remaining members are a majority, or else etcdutl recover-quorum " +
-  "--accept-data-loss here (docs/disaster-recovery.md)";
 
 /** A member's log, and the witnesses that it has applied. */
 interface OldWitnessHistory extends Omit<OwnHistory, "membership"> {
@@ -71,10 +67,10 @@ export function supersessionsBy(witness: OldWitness, { kind, payload }: Claim): 
   const cause =
     kind === "fenced"
       ? `the cluster of a quorum recovery on member ${formatId(decodeRecord(payload).writer)} has fenced the old witness, and may be serving`
-      : "an operator has abandoned this cluster's quorum recovery with etcdutl rejoin --keep-data, and the old cluster may be serving";
+      : "an operator has abandoned this cluster's quorum recovery, and the old cluster may be serving";
   const code = kind === "fenced" ? "fenced" : "abandoned";
   const evidence = { fence: fenceText(payload), witnessId: formatId(witness.id) };
-  const stop = { code, reason: `${cause}; ${choice}`, loses, mayKeepData: true, ...evidence };
+  const stop = { code, reason: cause, loses, mayKeepData: true, ...evidence } as const;
   return [{ witness, cause, stop }];
 }
 

@@ -9,10 +9,10 @@ import {
   memberPaths,
   type OwnHistory,
 } from "../../member/index.ts";
-import type { Backend } from "../../ports/index.ts";
+import { type Backend, buckets } from "../../ports/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
 import { Membership } from "../../state/membership/index.ts";
-import { readAppliedIndex, readAppliedTerm } from "../../state/mvcc/index.ts";
+import { encodeRevisionKey, readAppliedIndex, readAppliedTerm, readCompactRevision } from "../../state/mvcc/index.ts";
 import { V2Store } from "../../state/v2/index.ts";
 import { inspectWal, Wal } from "../../storage/wal/index.ts";
 import { readTimelineRecord } from "../backup/index.ts";
@@ -28,6 +28,8 @@ export interface Survivor extends Identity, Directories {
   readonly term: number;
   /** The last index known to be committed. */
   readonly commit: number;
+  /** The revision of the store. The WAL may have later writes. */
+  readonly revision: number;
   /** The membership after the last entry that is kept. */
   readonly membership: Membership;
   /** The last witness in the log, unless its removal is known to be committed. */
@@ -66,10 +68,21 @@ export async function readSurvivor(
     const end = followLog(backend, { raftLog, memberId });
     const { timeline } = readTimelineRecord(V2Store.open({ backend }));
     const isInEveryMajority = end.isInEveryMajority && !isEndLost;
-    return { ...end, dataDir, walDir, memberId, clusterId, timeline, isInEveryMajority, isQuarantined };
+    const revision = readRevision(backend);
+    return { ...end, dataDir, walDir, memberId, clusterId, revision, timeline, isInEveryMajority, isQuarantined };
   } finally {
     await backend.close();
   }
+}
+
+/** Returns the last revision in a store. It bisects, because a backend cannot be read backwards. */
+function readRevision(backend: Backend): number {
+  const reaches = (main: number) =>
+    backend.slice(buckets.key, { start: encodeRevisionKey({ main, sub: 0, tombstone: false }), limit: 1 }).length > 0;
+
+  let revision = 0;
+  for (let step = 2 ** 52; step >= 1; step /= 2) if (reaches(revision + step)) revision += step;
+  return Math.max(1, revision, readCompactRevision(backend));
 }
 
 /** Applies the membership changes that the store lacks, in memory only, and returns the state at the end of the log. */

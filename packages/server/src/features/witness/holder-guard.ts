@@ -75,6 +75,7 @@ export class HolderGuard {
 
     return (payload) => {
       if (this.#standing === "outdated") throw new Error("this data directory is older than its member's hold");
+      if (this.#isCatchingUp()) throw new Error("this data directory was reverted, and has not caught up yet");
       return step(payload);
     };
   }
@@ -117,6 +118,13 @@ export class HolderGuard {
 
     this.#dueMs = Number.POSITIVE_INFINITY;
     void this.#read(monitor);
+  }
+
+  /** Returns whether this member may lack entries that it acknowledged before its data was reverted. */
+  #isCatchingUp(): boolean {
+    const { options, store } = this.#member;
+    const end = options.resumption?.end;
+    return end !== undefined && (store.appliedTerm - end.term || store.appliedIndex - end.index) < 0;
   }
 
   async #read(monitor: WitnessMonitor): Promise<void> {
@@ -178,7 +186,7 @@ export class HolderGuard {
   }
 
   #report(cause: string): void {
-    const problem = `${cause}: start it on its current data, or give up those writes with etcdutl recover-quorum`;
+    const problem = `${cause}: start it on its current data, or give up those writes with etcdutl recover --keep this`;
     if (problem !== this.#problem) this.#member.ports.log.error("cannot elect a leader", { reason: problem });
     this.#problem = problem;
   }

@@ -34,7 +34,7 @@ async function storeAheadOfLog(): Promise<{ disk: FakeDisk; store: MemoryDisk }>
 test("a log that ends before the store's index is refused with an error that names the WAL directory and advises member remove", async () => {
   const host = hostWith(await storeAheadOfLog());
   const message = /^m1\.etcd\/member\/wal .*which the store holds.*etcdctl member remove/;
-  await assert.rejects(host.begin(), { name: "WalCorruptionError", message });
+  await assert.rejects(host.begin(), { name: "ShortWalError", message });
 });
 
 test("--force-new-cluster recovers a store that is ahead of its log, even after a power loss at any disk operation", async () => {

@@ -2,14 +2,15 @@
  * Reconciles the log with the backend at startup. The store holds only committed entries, so its index is known to be committed:
  *
  * - The log's commit index is synced lazily and may be behind the store. It is raised.
- * - A log that ends before the store has lost entries, and perhaps votes, so the member must not rejoin its cluster. Only with
- *   `--force-new-cluster`, which ignores the other members, does the log continue from a snapshot at the store's position.
+ * - A log that ends before the store has lost entries, and perhaps votes. It continues from a snapshot at the store's
+ *   position only with `--force-new-cluster`, which ignores the other members, or with a `Resumption`.
+ * - The term is raised to that of a `Resumption`.
  */
 import { emptyConfState, noBytes } from "@etcd-ts/raft";
 import { ended } from "../../lib/ended.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { readAppliedTerm } from "../../state/mvcc/index.ts";
-import { WalCorruptionError } from "../../storage/wal/index.ts";
+import { ShortWalError, WalCorruptionError } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { recordSnapshot } from "../snapshot/snapshot-inbox.ts";
@@ -19,30 +20,34 @@ import type { MemberStorage } from "./open-storage.ts";
 /** A member's log and state, opened and not yet running. */
 export interface OpenedMember {
   readonly ports: Pick<MemberPorts, "log">;
-  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster">;
+  readonly options: Pick<MemberOptions, "dataDir" | "walDir" | "forceNewCluster" | "resumption" | "acceptsShortWal">;
   readonly storage: MemberStorage;
   readonly state: MemberState;
 }
 
 /**
- * Durably raises the log's commit index to the store's applied index. If the log ends before the store, throws
- * `WalCorruptionError`, or with `--force-new-cluster` replaces the log with a snapshot of the store.
+ * Durably raises the log's commit index to the store's applied index, and its term to that of a resumption. If the log
+ * ends before the store, throws `ShortWalError`, unless the options allow replacing the log with a snapshot of the store.
  */
 export async function alignLog(opened: OpenedMember): Promise<void> {
   const { options, storage, state } = opened;
   const { raftLog, wal } = storage;
   const { appliedIndex } = state.store;
   if (appliedIndex > raftLog.lastIndex()) {
-    if (options.forceNewCluster === true) return continueFromStore(opened);
-    const expected = `entries up to ${appliedIndex}, which the store holds`;
-    const found = `entries up to ${raftLog.lastIndex()}: log segments are missing or truncated`;
-    throw new WalCorruptionError({ file: memberPaths(options).wal, offset: 0, expected, found });
+    if (options.forceNewCluster !== true && options.acceptsShortWal !== true) {
+      const expected = `entries up to ${appliedIndex}, which the store holds`;
+      const found = `entries up to ${raftLog.lastIndex()}: log segments are missing or truncated`;
+      const fault = { file: memberPaths(options).wal, offset: 0, expected, found };
+      throw storage.fresh ? new WalCorruptionError(fault) : new ShortWalError(fault);
+    }
+    await continueFromStore(opened);
   }
 
   const known = raftLog.initialState().hardState;
-  if (appliedIndex <= known.commit) return;
+  const term = Math.max(known.term, options.resumption?.term ?? 0);
+  if (appliedIndex <= known.commit && term === known.term) return;
 
-  const hardState = { ...known, commit: appliedIndex };
+  const hardState = { term, vote: term > known.term ? 0n : known.vote, commit: Math.max(known.commit, appliedIndex) };
   await ended((done) => wal.append({ hardState, entries: [], mustSync: true }, done));
   raftLog.setHardState(hardState);
 }
@@ -55,9 +60,7 @@ async function continueFromStore({ ports, storage, state }: OpenedMember): Promi
   const { raftLog, wal, snapshots: files, identity } = storage;
   const { members } = state.membership;
   if (!members.some(({ id }) => id === identity.memberId)) {
-    throw new Error(
-      `--force-new-cluster: member ${formatId(identity.memberId)} does not belong to the cluster in its store`,
-    );
+    throw new Error(`member ${formatId(identity.memberId)} does not belong to the cluster in its store`);
   }
 
   const index = state.store.appliedIndex;

@@ -12,7 +12,7 @@ import { decodeCommittedChange, snapshotPrefixesOf } from "../../state/apply/ind
 import { Membership } from "../../state/membership/index.ts";
 import { readAppliedIndex } from "../../state/mvcc/index.ts";
 import { storageVersionOf, writeDatabase } from "../../storage/bolt/index.ts";
-import { SnapshotFiles, Wal } from "../../storage/wal/index.ts";
+import { ShortWalError, SnapshotFiles, Wal } from "../../storage/wal/index.ts";
 import type { MemberOptions, MemberPorts } from "../member-options.ts";
 import { memberPaths } from "../member-paths.ts";
 import { decodeContent, encodeContent } from "../snapshot/store-content.ts";
@@ -80,9 +80,15 @@ async function readTail(
   const start = { index: newest?.index ?? 0, term: newest?.term ?? 0 };
   if (index < start.index) throw unfinishedInstall();
 
-  const { wal, entries } = await Wal.open(ports, { dir, snapshot: start });
-  await wal.close();
-  return entries.slice(index - start.index);
+  try {
+    const { wal, entries } = await Wal.open(ports, { dir, snapshot: start });
+    await wal.close();
+    return entries.slice(index - start.index);
+  } catch (error) {
+    if (!(error instanceof ShortWalError)) throw error;
+    // Leave the sync mark in place, so that the member still finds out that it was reverted.
+    return (await Wal.read(ports, { dir, snapshot: start })).entries.slice(index - start.index);
+  }
 }
 
 function unfinishedInstall(): Error {

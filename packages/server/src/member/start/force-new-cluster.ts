@@ -175,7 +175,7 @@ function witnessRemoval({ hasWitness }: CommittedGroup): ConfChange[] {
  * Returns the membership changes that leave this member as the only one. It is made a voter first, because a Raft group must
  * always have a voter.
  */
-function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
+function changesTo({ storage, members, peerUrls, terms }: ForcedStart, { standings }: CommittedGroup): ConfChange[] {
   const self = storage.identity.memberId;
   const standing = standings.get(self);
   if (standing === "removed") {
@@ -193,7 +193,9 @@ function changesTo({ storage, members, peerUrls }: ForcedStart, { standings }: C
   const context = encodeMember(unnamed(self, peerUrls));
   const moved: ConfChange = { id: 0n, type: ConfChangeType.updateNode, nodeId: self, context };
   if (standing === undefined) return [voting(self, { isPromote: false }), ...removals, moved];
-  return standing === "learner" ? [voting(self, { isPromote: true }), ...removals] : removals;
+
+  const promotion = standing === "learner" ? [voting(self, { isPromote: true })] : [];
+  return [...promotion, ...removals, ...(terms.hasNewAddress === true ? [moved] : [])];
 }
 
 /** Returns a change that promotes a learner (`isPromote`) or adds an unknown member as a voter. */

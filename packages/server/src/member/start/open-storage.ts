@@ -23,7 +23,10 @@ export interface Identity {
 export type StoragePorts = Pick<MemberPorts, "disk" | "clock" | "log" | "metrics">;
 
 /** The settings needed to open a member's storage. */
-export type StorageOptions = Pick<MemberOptions, "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster">;
+export type StorageOptions = Pick<
+  MemberOptions,
+  "dataDir" | "walDir" | "maxWals" | "walTuning" | "forceNewCluster" | "acceptsShortWal"
+>;
 
 /** A member's identity, directory lock, open WAL and snapshot files. */
 export interface MemberStorage {
@@ -62,6 +65,7 @@ export async function openStorage(
     const tuning = {
       segmentsKept: maxWals > 0 ? maxWals : Number.POSITIVE_INFINITY,
       acceptsLostEnd: options.forceNewCluster,
+      acceptsShortWal: options.acceptsShortWal,
       ...walTuning,
     };
 

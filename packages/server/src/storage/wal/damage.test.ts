@@ -4,7 +4,7 @@ import type { raftpb } from "@etcd-ts/proto";
 import fc from "fast-check";
 import { recordTypes } from "./frame.ts";
 import { appended, createWal, entryOf, openWal, type WalFakes, walDir, walFakes } from "./testing/wal-fixture.ts";
-import { WalCorruptionError } from "./wal-errors.ts";
+import { ShortWalError, WalCorruptionError } from "./wal-errors.ts";
 
 const path = `${walDir}/0000000000000000-0000000000000000.wal`;
 /** The hard state of the test log. Its vote is a realistic member ID, so that a hard state misread as an entry has an impossible term. */
@@ -83,4 +83,26 @@ test("a hard state record without a vote is reported as corruption if a flipped 
   const bytes = fakes.disk.contents(path);
   bytes[Buffer.from(bytes).lastIndexOf(Uint8Array.of(0x08, recordTypes.state, 0x10)) + 1] = recordTypes.entry;
   assert.equal(await outcome(fakes, bytes), "corrupt");
+});
+
+test("a log that ends before its sync mark is short only if nothing follows its end, and only then can be accepted", async () => {
+  const fakes = walFakes();
+  const wal = await createWal(fakes, { segmentSizeBytes: 16_384 });
+  await appended(wal, { entries: [entryOf(1)] });
+  const earlier = fakes.disk.contents(path).slice();
+  await appended(wal, { entries: [entryOf(2, 1, 3_000), entryOf(3)] });
+  await wal.close();
+  const whole = fakes.disk.contents(path).slice();
+
+  const open = (bytes: Uint8Array, acceptsShortWal: boolean) => {
+    fakes.disk.place(path, bytes);
+    return openWal(fakes, { segmentSizeBytes: 16_384, acceptsShortWal });
+  };
+  for (const short of [earlier, whole.slice().fill(0, 1_024)]) await assert.rejects(open(short, false), ShortWalError);
+  for (const damaged of [whole.slice().fill(0, 1_024, 1_536), whole.slice(0, 1_024)])
+    await assert.rejects(open(damaged, true), { name: "WalCorruptionError" });
+
+  const opened = await open(earlier, true);
+  await opened.wal.close();
+  assert.deepEqual(opened.entries, [entryOf(1)]);
 });

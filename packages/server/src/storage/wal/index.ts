@@ -7,5 +7,5 @@ export { SnapshotFiles } from "./snapshot-files.ts";
 export { type SyncMode, syncModes } from "./sync-policy.ts";
 export type { OpenedWal, WalDeps, WalTuning } from "./wal.ts";
 export { Wal } from "./wal.ts";
-export { WalCorruptionError, WalFailedError } from "./wal-errors.ts";
+export { ShortWalError, WalCorruptionError, WalFailedError } from "./wal-errors.ts";
 export { declareWalMetrics } from "./wal-metrics.ts";

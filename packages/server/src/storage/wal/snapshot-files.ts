@@ -10,7 +10,7 @@ import type { Clock, Disk, DiskFile, Logger, Metrics } from "../../ports/index.t
 import { updateCrc32c } from "./crc32c.ts";
 import { hex } from "./segment-name.ts";
 import { checkSnapshotFile, readPart, writeSnapshotFile } from "./snapshot-file-format.ts";
-import { throwWithRepair, WalCorruptionError } from "./wal-errors.ts";
+import { ShortWalError, throwWithRepair, WalCorruptionError } from "./wal-errors.ts";
 import { declareSnapshotMetrics, type SnapshotFileMetrics } from "./wal-metrics.ts";
 import { writeAt } from "./write-at.ts";
 
@@ -114,7 +114,7 @@ export class SnapshotFiles {
    */
   explain(error: unknown, tried: { known: readonly walpb.Snapshot[]; snapshot: raftpb.Snapshot | undefined }): unknown {
     const newest = tried.known.at(-1);
-    if (!(error instanceof WalCorruptionError) || newest === undefined) return error;
+    if (!(error instanceof WalCorruptionError) || error instanceof ShortWalError || newest === undefined) return error;
     if (newest.index <= (tried.snapshot?.metadata.index ?? 0)) return error;
     const found = `it missing or damaged, and the log unreadable without it (${error.file} lacks ${error.expected})`;
     return new WalCorruptionError({ file: this.#pathOf(newest), offset: 0, expected: "a snapshot file", found });

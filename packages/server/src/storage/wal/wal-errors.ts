@@ -6,12 +6,13 @@ import { DiskError, diskErrorCodes } from "../../ports/index.ts";
 
 /** Repair advice for a corrupt WAL. The member may have lost its votes, so it must not rejoin under its old ID. */
 const corruptionRepair =
-  "The member's write-ahead log is corrupt. To repair it, run `etcdctl member remove` and `etcdctl member add`, and start the member " +
-  "with an empty data directory. For a cluster of one, run `etcdutl snapshot restore`";
+  "The member's write-ahead log is corrupt. If the other members have a quorum, run `etcdutl recover --keep cluster` and " +
+  "start it with --join, or run `etcdctl member remove` and `etcdctl member add` and start it on an empty data directory. " +
+  "Otherwise recover on another member, or run `etcdutl snapshot restore`";
 
 /** The data on disk violates the format, is inconsistent, or breaks a Raft invariant. Nothing was modified on disk. */
 export class WalCorruptionError extends Error {
-  override readonly name = "WalCorruptionError";
+  override readonly name: string = "WalCorruptionError";
   readonly file: string;
   /** File offset of the offending record. */
   readonly offset: number;
@@ -26,6 +27,19 @@ export class WalCorruptionError extends Error {
     this.offset = at.offset;
     this.expected = at.expected;
     this.found = at.found;
+  }
+}
+
+/**
+ * The WAL is intact, but ends earlier than its sync mark or the store says. That is how files look that were copied one
+ * after another while the member ran. The member has lost entries and perhaps votes, as on a reverted disk.
+ */
+export class ShortWalError extends WalCorruptionError {
+  override readonly name = "ShortWalError";
+
+  /** The finding, without advice. */
+  get evidence(): string {
+    return `the WAL is older than the other files (${this.file}: expected ${this.expected}, found ${this.found})`;
   }
 }
 

@@ -1,13 +1,14 @@
 /**
  * Prepares the last segment for appending: everything after its last complete record is truncated and zeroed, because
  * readers take the first zero header as the end. A segment with a torn record is first copied to a `.broken` file. Only
- * unsynced data may be truncated: a WAL that ends before its sync mark is rejected, unless `acceptsLostEnd` is set.
+ * unsynced data may be truncated: a WAL that ends before its sync mark is rejected, unless the caller accepts that.
  */
 import { type Disk, DiskError, type DiskFile, type Logger } from "../../ports/index.ts";
 import type { SegmentEnd } from "./record-reader.ts";
 import type { Segment } from "./segment.ts";
 import { readSyncMark, removeSyncMark, type SyncedEnd } from "./sync-mark.ts";
-import { WalCorruptionError } from "./wal-errors.ts";
+import { bytesToSectorEnd } from "./torn-record.ts";
+import { ShortWalError, WalCorruptionError } from "./wal-errors.ts";
 import { writeAt } from "./write-at.ts";
 
 const copyBytes = 1024 * 1024;
@@ -25,14 +26,15 @@ export interface ReadLog {
   readonly tail: Segment;
   readonly end: SegmentEnd;
   readonly segmentSizeBytes: number;
-  readonly acceptsLostEnd: boolean;
+  readonly acceptsLostEnd?: boolean | undefined;
+  readonly acceptsShortWal?: boolean | undefined;
 }
 
 /**
  * Truncates the last segment after its last record and preallocates it again. If the space after that record is already zeroed, as
  * after a clean shutdown and most crashes, it is left as it is. Resolves, once the segment and its records are durable, with the
- * size in bytes at which the segment counts as full. Rejects with `WalCorruptionError`, and changes nothing, if synced records are
- * missing and `acceptsLostEnd` is not set.
+ * size in bytes at which the segment counts as full. Rejects with `WalCorruptionError` or `ShortWalError`, and changes nothing, if
+ * synced records are missing and the caller does not accept that.
  */
 export async function makeWritable(deps: { disk: Disk; log: Logger }, read: ReadLog): Promise<number> {
   const { disk, log } = deps;
@@ -40,8 +42,11 @@ export async function makeWritable(deps: { disk: Disk; log: Logger }, read: Read
   const { file } = tail;
   const synced = await readSyncMark(disk, read);
   const loss = synced && lossBefore(synced, read);
-  if (loss !== undefined && !read.acceptsLostEnd) throw new WalCorruptionError(loss);
-  if (end.torn || loss !== undefined) await keepBroken(deps, { file, dir });
+  if (loss !== undefined && read.acceptsLostEnd !== true) {
+    if (!(await isEarlierState(file, end))) throw new WalCorruptionError(loss);
+    if (read.acceptsShortWal !== true) throw new ShortWalError(loss);
+  }
+  if (end.torn || (loss !== undefined && read.acceptsLostEnd === true)) await keepBroken(deps, { file, dir });
   if (loss !== undefined) {
     log.warn("the end of the WAL is lost; continuing without it", { path: loss.file, offset: loss.offset });
     await removeSyncMark(disk, dir);
@@ -72,6 +77,21 @@ function lossBefore({ segment, offset }: SyncedEnd, { dir, tail, end }: ReadLog)
   if (tail.name.sequence > segment.sequence || end.offset >= offset) return undefined;
   const found = end.torn ? "a damaged or truncated record" : "no more records";
   return { file, offset: end.offset, expected: `synced records up to offset ${offset}`, found };
+}
+
+/**
+ * Returns whether the segment looks as it did at some earlier moment: records, perhaps the beginning of one more, and
+ * then only unwritten space. Data behind a gap, or a file that is cut within a record, is damage.
+ */
+async function isEarlierState(file: DiskFile, end: SegmentEnd): Promise<boolean> {
+  const sizeBytes = await file.sizeBytes();
+  if (!end.torn) return isZeroBetween(file, end.offset, sizeBytes);
+
+  for (let at = end.offset + bytesToSectorEnd(end.offset); at < sizeBytes; at += bytesToSectorEnd(at)) {
+    const sector = new Uint8Array(bytesToSectorEnd(at));
+    if (isZero(sector, await file.read(sector, at))) return isZeroBetween(file, at, sizeBytes);
+  }
+  return false;
 }
 
 /** Returns whether a range of the file is all zeros. Checking is faster than zeroing the range again. */

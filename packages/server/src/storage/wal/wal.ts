@@ -48,6 +48,8 @@ export interface WalTuning {
   readonly segmentsKept?: number;
   /** Whether to open a WAL that has lost fsynced records, with a warning, instead of refusing it (`--force-new-cluster`). */
   readonly acceptsLostEnd?: boolean | undefined;
+  /** Whether to do so only for a `ShortWalError`. */
+  readonly acceptsShortWal?: boolean | undefined;
 }
 
 type CreateOptions = { readonly dir: string; readonly metadata: Uint8Array } & WalTuning;
@@ -139,9 +141,8 @@ export class Wal extends LogWriter {
       const { hardState, entries, lastIndex } = collector;
       const metadata = collector.metadata!;
       const segmentSizeBytes = options.segmentSizeBytes ?? defaultSegmentSizeBytes;
-      const { acceptsLostEnd = false } = options;
       const tail = segments.at(-1)!;
-      const fullAtBytes = await makeWritable(deps, { tail, dir, metadata, end, segmentSizeBytes, acceptsLostEnd });
+      const fullAtBytes = await makeWritable(deps, { ...options, tail, metadata, end, segmentSizeBytes });
       const start = { segments, offset: end.offset, fullAtBytes, crc: reader.crc, metadata, hardState, lastIndex };
       return { wal: Wal.#writing(deps, options, start), metadata, hardState, entries };
     } catch (error) {

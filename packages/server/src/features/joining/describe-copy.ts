@@ -1,0 +1,67 @@
+/** Builds the `DataCopy` of a running member, and of a data directory whose member is stopped. */
+import { EntryType } from "@etcd-ts/raft";
+import { entriesAfter, generationsOf, type Member, type OwnHistory } from "../../member/index.ts";
+import { decodeCommittedChange } from "../../state/apply/index.ts";
+import { formatId, formatLineage, type ReadonlyMember } from "../../state/membership/index.ts";
+import type { Survivor } from "../recovery/index.ts";
+import type { DataCopy, ListedMember } from "./data-copy.ts";
+import { parseSamples, samplesMax, samplesUpTo } from "./entry-samples.ts";
+import { positionAt, termStartsUpTo } from "./log-summary.ts";
+
+/** The facts about a running member that the member itself does not keep. */
+export interface RunningLog extends Pick<DataCopy, "log" | "samples" | "isChosen"> {
+  readonly raftLog: OwnHistory["raftLog"];
+}
+
+/** Returns the copy that a running member has. */
+export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog): DataCopy {
+  const { membership, appliedIndex } = member;
+
+  // A voter that is being added or promoted may already take part in a quorum elsewhere.
+  const changes = entriesAfter(raftLog, appliedIndex)
+    .filter(({ type }) => type !== EntryType.normal)
+    .flatMap((entry) => decodeCommittedChange(entry).change ?? []);
+  const added = changes.flatMap((change) => (change.type === "add" ? change.member : []));
+  const isPromoted = (id: bigint) => changes.some((change) => change.type === "promote" && change.id === id);
+
+  return {
+    ...facts,
+    memberId: formatId(member.memberId),
+    clusterId: formatId(member.clusterId),
+    generation: formatLineage(generationsOf({ raftLog, appliedIndex, membership })),
+    term: member.term,
+    revision: member.store.currentRevision,
+    members: [...membership.members, ...added].map((one) => listed(one, isPromoted(one.id))),
+  };
+}
+
+/** Returns the copy in a stopped member's data directory. `storedSamples` is the result of `readTermSamples`. */
+export function copyOfSurvivor(survivor: Survivor, storedSamples: string): DataCopy {
+  const { raftLog } = survivor.history;
+  const end = { index: survivor.index, term: survivor.term };
+
+  // The store is ahead of the log if it was copied after the WAL. Its last entry then ends the history.
+  const loggedCommit = Math.min(Math.max(survivor.commit, raftLog.firstIndex() - 1), raftLog.lastIndex());
+  const isStoreAhead = survivor.commit > loggedCommit;
+  const trusted = isStoreAhead
+    ? Math.max(raftLog.initialState().hardState.commit, raftLog.firstIndex() - 1)
+    : loggedCommit;
+  const commit = isStoreAhead ? end : positionAt(raftLog, trusted);
+  const compacted = parseSamples(storedSamples).filter(({ index }) => index < raftLog.firstIndex());
+
+  return {
+    memberId: formatId(survivor.memberId),
+    clusterId: formatId(survivor.clusterId),
+    generation: formatLineage(survivor.membership.generations),
+    term: Math.max(raftLog.initialState().hardState.term, end.term),
+    revision: survivor.revision,
+    log: { end, commit, termStarts: termStartsUpTo(raftLog, trusted) },
+    samples: [...compacted, ...samplesUpTo(raftLog, trusted)].slice(-samplesMax),
+    members: survivor.membership.members.map((one) => listed(one, false)),
+    isChosen: false,
+  };
+}
+
+function listed({ id, name, peerUrls, isLearner }: ReadonlyMember, isPromoted: boolean): ListedMember {
+  return { id: formatId(id), name, peerUrls, isVoter: !isLearner || isPromoted };
+}

@@ -1,0 +1,191 @@
+/**
+ * The wait of a server with a quarantined data directory. It inspects the directory once. Every second it then gathers
+ * the evidence, lets `decide-wait.ts` decide, and publishes the result.
+ *
+ * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
+ */
+import { AssertionError } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
+import { type MemberOptions, type MemberPorts, whenFree } from "../../member/index.ts";
+import { DiskError, type PeerClient } from "../../ports/index.ts";
+import { consultBackup, type ForcedStartPorts, readSurvivor, type Survivor } from "../recovery/index.ts";
+import { recoverCommand } from "./choices.ts";
+import type { DataCopy } from "./data-copy.ts";
+import {
+  type BackupEnd,
+  decideWait,
+  needsEvidence,
+  rivalUrlsIn,
+  type Wait,
+  type WaitDecision,
+  type WaitEvidence,
+} from "./decide-wait.ts";
+import { copyOfSurvivor } from "./describe-copy.ts";
+import { hasSameItems, type StatusResponse, surveyPeers } from "./protocol.ts";
+import { comparisonTiming, readQuarantine, type StoredQuarantine, updateQuarantine } from "./quarantine.ts";
+import { readTermSamples } from "./term-samples.ts";
+import type { Quarantine } from "./wait-causes.ts";
+import type { QuarantinedDirectories, Waiting } from "./waiting.ts";
+
+/** The server that waits. */
+export interface WaitParts {
+  readonly ports: MemberPorts & ForcedStartPorts;
+  readonly options: MemberOptions;
+  /** The absolute paths, for printed commands. */
+  readonly directories: QuarantinedDirectories;
+  /** The URLs of `--join`; undefined without that flag. */
+  readonly joinUrls: readonly string[] | undefined;
+  /** The client for status requests. It must have a short timeout. */
+  readonly client: PeerClient;
+  readonly waiting: Waiting;
+  /** Carries out a recovery that `etcdutl recover` has requested, if there is one. Resolves with whether it has begun. */
+  beginRecovery(): Promise<boolean>;
+}
+
+/** The decision that has ended a wait, and the quarantine that it applies to. */
+export type WaitOutcome = Exclude<WaitDecision, Wait> & { readonly quarantine: Quarantine };
+
+const backupPollMs = 30_000;
+/** The maximum number of peer URLs that are asked, apart from those of `--join`. */
+const urlsMax = 64;
+
+/** One wait of one server. Call `run` once. */
+export class QuarantineWait {
+  /** The data in the directory, which the server shows to its peers; undefined unless it has been read. */
+  own: DataCopy | undefined;
+  readonly #parts: WaitParts;
+  #survivor: Survivor | undefined;
+  #isInspected = false;
+  #backup: { readonly end: BackupEnd | undefined; readonly dueMs: number } | undefined;
+
+  constructor(parts: WaitParts) {
+    this.#parts = parts;
+  }
+
+  /** Waits without a limit. Resolves with undefined if there is no quarantine, or a quorum recovery has begun. */
+  async run(): Promise<WaitOutcome | undefined> {
+    const { ports, options, waiting, beginRecovery } = this.#parts;
+
+    for (; ; await waitMs(ports.clock, comparisonTiming.pollMs)) {
+      const quarantine = await readQuarantine(ports.disk, options.dataDir);
+      if (quarantine === undefined || (await beginRecovery())) return waiting.clear().then(() => undefined);
+
+      const evidence = await this.#gather(quarantine);
+      const decision = decideWait(evidence);
+      if (decision.kind !== "wait") return waiting.clear().then(() => ({ ...decision, quarantine }));
+
+      await this.#store(quarantine, { decision, evidence });
+      await this.#publish(decision);
+    }
+  }
+
+  async #gather(quarantine: Quarantine): Promise<WaitEvidence> {
+    const { options, joinUrls } = this.#parts;
+    const self = { name: options.name, peerUrls: options.advertisePeerUrls };
+    const join = joinUrls === undefined ? "none" : "noLeader";
+    if (!needsEvidence(quarantine, { canJoin: joinUrls !== undefined }))
+      return { quarantine, self, join, own: undefined, responses: [], backup: undefined };
+
+    if (!this.#isInspected) await this.#inspect();
+    const { own } = this;
+    const unlisted = [...urlsOf(own), ...(quarantine.rivalUrls ?? [])].filter((url) => !joinUrls?.includes(url));
+    const [listed, known] = await Promise.all([this.#survey(joinUrls ?? []), this.#survey(unlisted.slice(0, urlsMax))]);
+
+    // A peer with later data may know members that this one does not.
+    const asked = [...(joinUrls ?? []), ...unlisted, ...[...listed, ...known].map(({ url }) => url)];
+    const learned = [...listed, ...known].flatMap(({ status }) => urlsOf(status?.copy));
+    const further = await this.#survey(learned.filter((url) => !asked.includes(url)).slice(0, urlsMax));
+
+    const responses = [...listed, ...known, ...further];
+    const backup = responses.some(isLeader) ? undefined : await this.#backupEnd();
+    return { quarantine, self, own, responses, backup, join: listed.some(isLeader) ? "leader" : join };
+  }
+
+  /** Reads the data directory. If it is corrupt, `own` stays undefined, and the member can only join again. */
+  async #inspect(): Promise<void> {
+    const { ports, options } = this.#parts;
+    this.#isInspected = true;
+
+    const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
+    try {
+      this.#survivor = await readSurvivor(ports, options);
+      this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readTermSamples(ports.disk, options));
+    } catch (error) {
+      if (error instanceof AssertionError) throw error;
+      ports.log.warn("cannot read the data directory", { error: (error as Error).message });
+    } finally {
+      await lock.release();
+    }
+  }
+
+  /** Asks the servers at `urls` for their copies. It leaves out this server, but not a running member at its address. */
+  async #survey(urls: readonly string[]): Promise<StatusResponse[]> {
+    const { client, options } = this.#parts;
+    const responses = await surveyPeers(client, { urls: [...new Set(urls)], requester: { wantsCopy: true } });
+
+    const isSelf = ({ status }: StatusResponse) =>
+      status?.state === "waiting" && hasSameItems(status.self?.peerUrls ?? [], options.advertisePeerUrls);
+    return responses.filter((response) => !isSelf(response));
+  }
+
+  async #backupEnd(): Promise<BackupEnd | undefined> {
+    const { clock, backup } = this.#parts.ports;
+    const survivor = this.#survivor;
+    if (survivor === undefined) return undefined;
+
+    if (this.#backup === undefined || clock.nowMs() >= this.#backup.dueMs) {
+      const found = await consultBackup(clock, { survivor, store: backup?.store });
+      // Keep what an earlier read has shown: a later failure does not make those writes disappear.
+      const end = found instanceof Error ? this.#backup?.end : found;
+      this.#backup = { end, dueMs: clock.nowMs() + backupPollMs };
+    }
+    return this.#backup.end;
+  }
+
+  /** Stores the comparison and the rival's URLs. It skips that while a tool has the lock, or if the disk is full. */
+  async #store(stored: StoredQuarantine, { decision, evidence }: { decision: Wait; evidence: WaitEvidence }) {
+    const { ports, options } = this.#parts;
+    const { disk, clock } = ports;
+    const comparison = { histories: decision.histories, choices: decision.choices };
+    const rivalUrls = rivalUrlsIn(evidence).slice(0, urlsMax);
+
+    const isRecent = Math.abs(clock.wallMs() - (stored.comparedMs ?? 0)) < comparisonTiming.refreshMs;
+    const isSame = JSON.stringify(comparison.choices) === JSON.stringify(stored.comparison?.choices);
+    if (isRecent && isSame && decision.quarantine === stored && hasSameItems(rivalUrls, stored.rivalUrls ?? [])) return;
+
+    try {
+      const lock = await disk.lockDirectory(options.dataDir);
+      try {
+        // A tool may have replaced the data since the quarantine was read.
+        if ((await readQuarantine(disk, options.dataDir)) === undefined) return;
+        await updateQuarantine(disk, options.dataDir, {
+          ...decision.quarantine,
+          rivalUrls,
+          comparison,
+          comparedMs: clock.wallMs(),
+        });
+      } finally {
+        await lock.release();
+      }
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
+  }
+
+  #publish({ quarantine: { code }, reason, suggested, histories, choices }: Wait): Promise<void> {
+    const { waiting, directories } = this.#parts;
+    const step = {
+      command: recoverCommand(directories.dataDir, suggested),
+      loses: choices.find(({ keep }) => keep === suggested)?.loses ?? "",
+    };
+    return waiting.set({ code, reason, ...step, directories, comparison: { histories, choices } });
+  }
+}
+
+function urlsOf(copy: DataCopy | undefined): string[] {
+  return copy?.members.flatMap(({ peerUrls }) => peerUrls) ?? [];
+}
+
+function isLeader({ status }: StatusResponse): boolean {
+  return status?.isLeader === true;
+}

@@ -1,0 +1,110 @@
+/** Tests `etcdutl recover` on real members, with the steps of docs/disaster-recovery.md. */
+import assert from "node:assert/strict";
+import { copyFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { after, type TestContext, test } from "node:test";
+import { bin, type ClusterMember, endAll, eventually, ProcessCluster, runProgram } from "../harness/index.ts";
+import { freshDirectory } from "../process/index.ts";
+
+after(endAll);
+
+async function startCluster(t: TestContext, size: number, options: Parameters<typeof ProcessCluster.start>[1] = {}) {
+  const cluster = await ProcessCluster.start(size, { bootstrapExpect: size, ...options });
+  t.after(() => cluster.stop());
+  await put(cluster.members[0]!, "old");
+  return { cluster, members: cluster.members as [ClusterMember, ClusterMember, ClusterMember] };
+}
+
+function put({ client }: ClusterMember, key: string) {
+  return eventually(`${key} is written`, () => client.call("KV.Put", { key: Buffer.from(key) }));
+}
+
+async function has({ client }: ClusterMember, key: string): Promise<boolean> {
+  const { count } = await eventually(`${key} is read`, () => client.call("KV.Range", { key: Buffer.from(key) }));
+  return Number(count) === 1;
+}
+
+async function recover({ dataDir }: Pick<ClusterMember, "dataDir">, ...flags: string[]): Promise<string> {
+  const args = ["recover", "--data-dir", dataDir, ...flags];
+  const { code, stdout, stderr } = await runProgram(bin("etcdutl"), args, { timeout: 120_000 });
+  assert.equal(code, 0, stderr);
+  return stdout;
+}
+
+test("a member that was copied while it ran waits beside a backup with more, and --keep backup restores that", async (t) => {
+  const directory = freshDirectory(t);
+  const walDir = join(directory, "wal");
+  const url = `file://${directory}/backup`;
+  mkdirSync(join(directory, "backup"));
+  const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`, `--wal-dir=${walDir}`] });
+  const [member] = members;
+  const listing = () => runProgram(bin("etcdutl"), ["snapshot", "list", url]).then(({ stdout }) => stdout);
+  await eventually("the backup has begun", async () => /snapshot at/.exec(await listing()) ?? undefined);
+
+  await member.process!.stop();
+  for (const [from, to] of [
+    [member.dataDir, "saved"],
+    [walDir, "saved-wal"],
+  ] as const)
+    cpSync(from, join(directory, to), { recursive: true });
+  await cluster.run(member);
+  await put(member, "new");
+  await eventually("the backup has the write", async () => /up to revision 3 /.exec(await listing()) ?? undefined);
+  await member.process!.stop();
+
+  copyFileSync(join(walDir, "synced.tmp"), join(directory, "saved-wal/synced.tmp"));
+  for (const [from, to] of [
+    ["saved", member.dataDir],
+    ["saved-wal", walDir],
+  ] as const) {
+    rmSync(to, { recursive: true });
+    cpSync(join(directory, from), to, { recursive: true });
+  }
+  const server = await cluster.spawn(member);
+  await server.logged("waiting for an operator");
+  assert.match(
+    await recover(member),
+    /on m1: revision 2 \(this one\)\n {2}in the backup: revision 3, last write.*--keep backup/s,
+  );
+
+  assert.match(await recover(member, "--keep", "backup"), /Restored revision 3 /);
+  await server.waitUntilHealthy(60_000);
+  assert.ok(await has(member, "new"));
+  assert.equal(readdirSync(member.dataDir).filter((name) => /^(removed|restoring)/.test(name)).length, 1);
+});
+
+test("--keep cluster replaces a member with a corrupt WAL, and --keep this recovers from quorum loss", async (t) => {
+  const { cluster, members } = await startCluster(t, 3);
+  const [first, second, third] = members;
+  await third.process!.stop();
+  writeFileSync(join(third.dataDir, "member/wal/0000000000000000-0000000000000000.wal"), "this is no WAL segment");
+
+  const listing = await recover(third);
+  assert.match(listing, /cannot be used.*--keep cluster/s);
+  assert.doesNotMatch(listing, /recover .* --keep this/);
+  await recover(third, "--keep", "cluster");
+  await cluster.run(third);
+  assert.ok(await has(third, "old"));
+
+  await Promise.all(members.map(({ process }) => process!.kill("SIGKILL")));
+  await recover(second, "--keep", "cluster");
+  assert.match(await recover(second, "--cancel"), /Canceled/);
+  assert.match(await recover(second), /Survivor: .*Choices:.*--keep this/s);
+  await recover(first, "--keep", "this");
+  await cluster.run(first);
+  assert.ok(await has(first, "old"));
+});
+
+test("recover refuses contradictory flags and a directory without data", async (t) => {
+  const dataDir = freshDirectory(t);
+  for (const [flags, error] of [
+    [["--keep=mine"], /use this, cluster or backup/],
+    [["--keep=this", "--as-copy"], /cannot be combined/],
+    [["--keep=cluster"], /holds no member's data/],
+    [[], /holds no member's data/],
+  ] as const) {
+    const { code, stderr } = await runProgram(bin("etcdutl"), ["recover", "--data-dir", dataDir, ...flags]);
+    assert.notEqual(code, 0);
+    assert.match(stderr, error);
+  }
+});
