@@ -96,6 +96,7 @@ export const programs = {
     limits: compiled("test/dist/large/limits.js"),
     mutants: compiled("test/dist/mutants/main.js", ({ main }, args) => main(args, { root, testFiles: quickTests() })),
     properties: script("properties.mjs"),
+    restores: compiled("test/dist/restores/run.js"),
     seeds: compiled("test/dist/seeds/run.js"),
     "self-management": compiled("test/dist/self-management/run.js"),
     service: compiled("test/dist/service/run.js"),
