@@ -74,6 +74,7 @@ test("a leader that remembers an overruled fence stops if the witness has a late
   for (const { host } of [leader, follower]) cutOff.add(host);
   await keepData([leader, follower]);
   await site.recover(second, { acceptsLoss: true });
+  site.isolate(second);
   await site.startAlone(second);
 
   // End the outage just before the next attempt to replace the witness, so that no periodic check comes first.
