@@ -12,7 +12,7 @@ export interface Choice {
   readonly keep: Keep;
   /** The writes that the choice gives up; empty if there are none. */
   readonly loses: string;
-  /** What the operator must bring about first, as a clause after "only if"; empty if the choice can succeed now. */
+  /** The state that the operator must bring about first, as a clause after "only if"; empty if the choice can succeed now. */
   readonly condition: string;
   /** Whether the choice makes this member the only one, so that the others must join it again. */
   readonly isAlone: boolean;

@@ -21,7 +21,7 @@ export interface WaitingDirectory {
 }
 
 /**
- * What remains to be done for a choice. `decided`: nothing, because the server acts on the stored decision. `recover`: a
+ * The remaining step of a choice. `decided`: nothing, because the server acts on the stored decision. `recover`: a
  * quorum recovery must be requested. `restore`: the backup must be restored.
  */
 export type NextStep =

@@ -27,7 +27,7 @@ import { readTermSamples } from "./term-samples.ts";
 import type { Quarantine } from "./wait-causes.ts";
 import type { QuarantinedDirectories, Waiting } from "./waiting.ts";
 
-/** The server that waits. */
+/** The settings and interfaces of the server that waits. */
 export interface WaitParts {
   readonly ports: MemberPorts & ForcedStartPorts;
   readonly options: MemberOptions;

@@ -23,7 +23,7 @@ export class ObsoleteDataError extends Error {
   }
 }
 
-/** The member that restarts. */
+/** The member that restarts, and the way to ask its peers. */
 export interface Restart {
   readonly ports: MemberPorts;
   readonly options: MemberOptions;

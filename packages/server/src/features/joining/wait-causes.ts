@@ -9,7 +9,7 @@ import type { RemovalCause } from "../../state/membership/index.ts";
 export interface WaitCause {
   /** The cause in one sentence, for the manual. */
   readonly summary: string;
-  /** What ends the wait without a choice: a comparison with all voters, the loss of the other history, or other flags. */
+  /** The end of the wait without a choice: a comparison with all voters, the loss of the other history, or other flags. */
   readonly endsBy: "comparison" | "otherHistoryGone" | "flags" | "nothing";
   /** Whether the member may have acknowledged writes that the serving cluster lacks. */
   readonly mayHaveOwnWrites: boolean;

@@ -37,7 +37,7 @@ export class WalCorruptionError extends Error {
 export class ShortWalError extends WalCorruptionError {
   override readonly name = "ShortWalError";
 
-  /** The finding, without advice. */
+  /** The description of the fault, without the advice for a repair. */
   get evidence(): string {
     return `the WAL is older than the other files (${this.file}: expected ${this.expected}, found ${this.found})`;
   }
