@@ -39,8 +39,12 @@ test("a claim whose response was lost is still the claimant's", async (t) => {
 test("claimTick() rejects a tick that names no time, and fails when its timeout passes in an outage", async () => {
   await using server = await EtcdServer.start();
   const client = server.client();
-  for (const tick of [new Date(Number.NaN), ""]) await assert.rejects(client.claimTick("a", tick), RangeError);
-  await assert.rejects(client.claimTick("a", undefined as never), { name: "TypeError", message: /^tick/ });
+  for (const tick of [new Date(Number.NaN), ""]) {
+    await assert.rejects(client.claimTick("a", tick), { name: "RangeError", message: /^tick/ });
+  }
+  for (const tick of [undefined as never, 1.5]) {
+    await assert.rejects(client.claimTick("a", tick), { name: "TypeError", message: /a Date, a string or an integer/ });
+  }
 
   await server.members[0]!.stop();
   await assert.rejects(client.claimTick("a", 1, { timeoutMs: 50 }), { code: "deadlineExceeded" });

@@ -40,7 +40,8 @@ export async function claimTick(
   const deadline = new Deadline(caller.ports.clock, { timeoutMs: timeoutMsDefault, ...checkCallOptions(options) });
   let unusedLease: bigint | undefined;
   try {
-    const { id: lease } = await caller.call(services.Lease.LeaseGrant, { ttl }, deadline.callOptions);
+    const grant = () => caller.call(services.Lease.LeaseGrant, { ttl }, deadline.callOptions);
+    const { id: lease } = await retryUnavailable(caller, { run: grant, signal: deadline.signal });
     unusedLease = lease;
 
     const create = values
@@ -66,8 +67,16 @@ export async function claimTick(
 
 /** Returns the name of a tick. A Date is recognized by its tag, because it may come from another realm or a fake clock. */
 function checkTick(tick: unknown): string {
-  const isDate = Object.prototype.toString.call(tick) === "[object Date]";
-  const name = isDate ? (tick as Date).toISOString() : checkName(tick, "tick");
-  if (name === "") throw new RangeError("tick must not be empty: pass the time for which the run is scheduled");
-  return name;
+  const advice = "pass the time for which the run is scheduled";
+  if (Object.prototype.toString.call(tick) === "[object Date]") {
+    if (Number.isNaN((tick as Date).getTime())) throw new RangeError(`tick is an invalid Date: ${advice}`);
+    return (tick as Date).toISOString();
+  }
+
+  if (tick === "") throw new RangeError(`tick must not be empty: ${advice}`);
+  if (typeof tick === "string" || typeof tick === "bigint" || Number.isSafeInteger(tick))
+    return checkName(tick, "tick");
+
+  const found = typeof tick === "number" || tick == null ? String(tick) : `of type ${typeof tick}`;
+  throw new TypeError(`tick must be a Date, a string or an integer, but is ${found}: ${advice}`);
 }

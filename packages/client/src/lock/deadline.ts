@@ -33,10 +33,15 @@ export class Deadline {
     return this.#controller.signal;
   }
 
+  /** Whether the wait has a finite timeout. */
+  get hasTimeout(): boolean {
+    return this.#dueMs !== Number.POSITIVE_INFINITY;
+  }
+
   /** Options for calls made during the wait. With a timeout, they are retried until the deadline. */
   get callOptions(): CallOptions {
     const { signal } = this;
-    if (this.#dueMs === Number.POSITIVE_INFINITY) return { ...this.#routing, signal };
+    if (!this.hasTimeout) return { ...this.#routing, signal };
     return { ...this.#routing, signal, timeoutMs: Math.max(1, this.#dueMs - this.#clock.nowMs()) };
   }
 

@@ -91,7 +91,9 @@ export async function takeTurn(
   const deadline = new Deadline(parts.caller.ports.clock, checkCallOptions(options));
   let lease: Lease | undefined;
   try {
-    lease = await parts.leases.grantSession(ttlSeconds, "waiting", deadline.callOptions);
+    // Only a caller that has set a timeout waits for the end of an outage that has already begun.
+    const run = () => parts.leases.grantSession(ttlSeconds, "waiting", deadline.callOptions);
+    lease = await (deadline.hasTimeout ? retryUnavailable(parts.caller, { run, signal: deadline.signal }) : run());
     const { signal } = lease;
     deadline.endWith(signal, () => errorOf("mutexSessionExpired", signal.reason));
 

@@ -2,7 +2,10 @@
 import { grpcCodes } from "@etcd-ts/proto";
 import { Backoff, type Caller, EtcdError } from "../rpc/index.ts";
 
-/** Repeats a request, with backoff, while it fails with the gRPC status Unavailable. Rejects when the signal aborts. */
+/**
+ * Repeats a request, with backoff, while the cluster is unavailable. Rejects when the signal aborts, which it must do
+ * when the request's own timeout has passed.
+ */
 export async function retryUnavailable<Result>(
   caller: Caller,
   { run, signal }: { readonly run: () => Promise<Result>; readonly signal: AbortSignal | undefined },
@@ -12,8 +15,13 @@ export async function retryUnavailable<Result>(
     try {
       return await run();
     } catch (error) {
-      if (!(error instanceof EtcdError && error.grpc === grpcCodes.unavailable)) throw error;
+      if (!(error instanceof EtcdError && isOutage(error))) throw error;
     }
     await caller.pause(backoff.next(), signal);
   }
+}
+
+/** A member without a leader ends a write after its own timeout, by default 7 s, and reports an exceeded deadline. */
+function isOutage({ grpc, code }: EtcdError): boolean {
+  return grpc === grpcCodes.unavailable || code === "deadlineExceeded";
 }
