@@ -122,6 +122,20 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     assert.deepEqual(await postgres.query(sql, database), [{ calls: "20", plans: "1" }]);
   },
 
+  "no statement is JIT-compiled": async (t, { postgres }) => {
+    const database = await postgres.createDatabase();
+    await postgres.query("CREATE EXTENSION pg_stat_statements", database);
+    const journal = connect(t, postgres.url(database));
+    await journal.create(initial);
+    await journal.open();
+    await journal.append(request);
+    await journal.read(0);
+
+    const sql = `SELECT query FROM pg_stat_statements JOIN pg_database ON dbid = oid
+      WHERE datname = current_database() AND jit_functions > 0`;
+    assert.deepEqual(await postgres.query(sql, database), []);
+  },
+
   "the tables stop growing while checkpoints replace the batches": async (t, { postgres }) => {
     const database = await postgres.createDatabase();
     const journal = connect(t, postgres.url(database));

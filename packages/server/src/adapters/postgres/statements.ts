@@ -213,9 +213,12 @@ export const optional = {
   /**
    * Makes PostgreSQL cache the plan of `read`. Planning each read of a large table takes longer than the read itself. The cached
    * plan must use the index: one made for a nearly empty table would scan or sort all of a large one.
+   *
+   * With `enable_seqscan` off, a plan that has to scan a table gets a huge cost, so PostgreSQL would JIT-compile it.
+   * That takes half a second. On a busy database it outlasts the response timeout, on every new connection.
    */
   planReadsOnce: {
-    text: "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_bitmapscan = off",
+    text: "SET plan_cache_mode = force_generic_plan; SET enable_seqscan = off; SET enable_bitmapscan = off; SET jit = off",
   },
   vacuum: { text: `VACUUM (SKIP_LOCKED, TRUNCATE false) ${tables.join(", ")}` },
   /**
