@@ -1,7 +1,7 @@
-// Tests what happens to a member's requests and files when it fails or stops.
+// Tests a member's start, and what happens to its requests and files when it fails or stops.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { etcdError } from "@etcd-ts/proto";
+import { etcdError, Request } from "@etcd-ts/proto";
 import { RecordedLog, type RecordedMetrics } from "../ports/testing/index.ts";
 import type { Member } from "./member.ts";
 import { catchUp } from "./requests/catch-up.ts";
@@ -92,4 +92,24 @@ test("a lease ID is chosen again if a lease has it", async (t) => {
   t.mock.method(host.random, "uint64", () => ids.shift());
 
   assert.equal(member.chooseLeaseId(), 2n ** 41n);
+});
+
+test("the only voter of a cluster leads before its first tick", async () => {
+  const host = new BareHost();
+  await host.start();
+  assert.ok(host.clock.nowMs() < 100);
+});
+
+test("the v2 index marker is shared before a v2 write only while there are no v2 keys", async (t) => {
+  const host = new BareHost();
+  const member = await host.start();
+  const share = t.mock.method(member.requests, "shareIndexMarker");
+
+  for (const expected of [1, 0]) {
+    share.mock.resetCalls();
+    await host.done((done) => {
+      member.proposeV2(Request.create({ method: "PUT", path: "/1/a" }), done);
+      assert.equal(share.mock.callCount(), expected);
+    });
+  }
 });

@@ -7,7 +7,7 @@ import type { PeerResponse } from "../../ports/index.ts";
 import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import { encodeMembers, encodeRemovalCause, type ReadonlyMember } from "../../state/membership/index.ts";
 import { createCounters } from "../member-metrics.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf, responseOf } from "../testing/scripted-peers.ts";
 import { MembershipChanges, type ProposedChange } from "./membership-changes.ts";
 

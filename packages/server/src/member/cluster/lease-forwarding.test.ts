@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { etcdError, LeaseKeepAliveResponse, LeaseTimeToLiveResponse, leasepb } from "@etcd-ts/proto";
 import type { PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { responseOf } from "../testing/scripted-peers.ts";
 import { LeaseCalls, type LeaseCallsParts } from "./lease-calls.ts";
 

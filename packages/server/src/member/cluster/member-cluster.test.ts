@@ -99,3 +99,12 @@ test("a member whose peers report its removal warns once and ends, with advice u
     );
   }
 });
+
+test("a leader sends a snapshot to a peer that cannot apply one of its entries", async (t) => {
+  const { cluster, host, operations, peerId } = await pair();
+  const sendSnapshot = t.mock.method(operations.network, "sendSnapshot", () => {});
+  cluster.network.receiverOf(host.member!.memberId)!.onUnsupported!(peerId);
+
+  await cluster.until(() => sendSnapshot.mock.callCount() === 1);
+  assert.equal(sendSnapshot.mock.calls[0]?.arguments[0]?.to, peerId);
+});

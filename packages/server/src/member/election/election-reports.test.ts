@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MessageType, newMessage, type ProgressStatus } from "@etcd-ts/raft";
 import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf } from "../testing/scripted-peers.ts";
 import { EarlyElection } from "./early-election.ts";
 import { FirstElection } from "./first-election.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf, responseOf } from "../testing/scripted-peers.ts";
 import { VersionMonitor, type VersionMonitorParts } from "./version-monitor.ts";
 
@@ -124,4 +124,15 @@ test("a downgrade ends when every member runs its target", async () => {
 
 test("a member that starts in a cluster that is ready to downgrade explains the next step too", async () => {
   assert.equal((await fixture("3.6.0", "3.6.0").look()).length, 1);
+});
+
+test("the leader asks each peer for its version at etcd's route", async () => {
+  const asked: string[] = [];
+  const request: VersionMonitorParts["network"]["request"] = async (id, { method, path }) => {
+    asked.push(`${id} ${method} ${path}`);
+    return responseOf(404, "");
+  };
+  await fixture("3.7.0", "", { network: { request } }).look();
+
+  assert.deepEqual(asked, ["2 GET /version"]);
 });

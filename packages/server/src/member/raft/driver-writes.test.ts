@@ -5,7 +5,7 @@ import { type Entry, type Message, MessageType, newMessage, noBytes, RawNode, ty
 import { FakeClock } from "../../ports/testing/index.ts";
 import type { WalBatch } from "../../storage/wal/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
 import { RaftDriver } from "./raft-driver.ts";
 

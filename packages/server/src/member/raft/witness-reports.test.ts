@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBytes, type WitnessRequest } from "@etcd-ts/raft";
 import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { WitnessLink, type WitnessLinkParts } from "./witness-link.ts";
 
 const hold: WitnessRequest = { type: "hold", from: 1n, epoch: 4, term: 2, sequence: 1, supporters: [] };

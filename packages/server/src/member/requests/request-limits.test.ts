@@ -5,7 +5,7 @@ import { type EtcdError, etcdError } from "@etcd-ts/proto";
 import { FakeClock } from "../../ports/testing/index.ts";
 import { Lifetime } from "../lifetime.ts";
 import type { Submission } from "../replicated-log.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { CommitScheduler, commitSchedule } from "./commit-scheduler.ts";
 import { type Proposal, Proposer } from "./proposer.ts";
 import { QuotaUsage } from "./quota-usage.ts";

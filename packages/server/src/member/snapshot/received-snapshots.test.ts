@@ -6,7 +6,7 @@ import { buckets, type Replacements } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { writeApplied } from "../../state/mvcc/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
 import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";

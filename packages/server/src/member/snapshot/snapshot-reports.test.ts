@@ -3,10 +3,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { emptyConfState, noBytes } from "@etcd-ts/raft";
 import { FakeClock, RecordedLog, type RecordedMetrics } from "../../ports/testing/index.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
-import { BareCluster, BareHost, put, trackedPut } from "../testing/index.ts";
+import { BareCluster, BareHost, drainMicrotasks, put, trackedPut } from "../testing/index.ts";
+import { emptyEntry, raftLogOf } from "../testing/log-entries.ts";
 import { requireRoom } from "./require-room.ts";
 import { SnapshotExchange, type SnapshotExchangeParts } from "./snapshot-exchange.ts";
+import { Snapshotter, type SnapshotterParts } from "./snapshotter.ts";
 import { throttled } from "./state-reader.ts";
 
 const mebibyte = 2 ** 20;
@@ -105,4 +106,31 @@ test("a snapshot that cannot be prepared is logged and reported as not sent", as
     ["warn: failed to prepare a snapshot to send", { "remote-peer-id": "2", error: "down" }],
   ]);
   assert.throws(() => exchange.sent(2n), /reported sent twice/);
+});
+
+test("a snapshot has the members of the store, or those of the log if an older store does not record any", async () => {
+  const votersWith = async (confState: object | undefined) => {
+    const raftLog = raftLogOf([emptyEntry]);
+    const done = async () => {};
+    const reading = { index: 11, confState, workedMs: 0, tree() {}, close() {} };
+    const parts = {
+      raftLog,
+      wal: { saveSnapshot: done, release: done },
+      files: { saveStream: done },
+      reader: { open: async () => reading },
+      clock: new FakeClock(),
+      durationSeconds: { observe() {} },
+      log: new RecordedLog(),
+      storeIndex: () => 11,
+      onFatal: assert.fail,
+    };
+    const options = { snapshotCount: 1, snapshotCatchupEntries: 5, maxSnapshots: 0 };
+    const snapshotter = new Snapshotter(parts as unknown as SnapshotterParts, options);
+
+    snapshotter.applied(11, () => ({ ...emptyConfState(), voters: [7n] }));
+    await snapshotter.idle();
+    return raftLog.initialState().confState.voters;
+  };
+
+  assert.deepEqual([await votersWith({ voters: [8n] }), await votersWith(undefined)], [[8n], [7n]]);
 });

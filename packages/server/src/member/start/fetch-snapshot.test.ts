@@ -5,7 +5,7 @@ import type { PeerNetwork, PeerReceiver, PeerRequest } from "../../ports/index.t
 import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
 import { encodeMembers } from "../../state/membership/index.ts";
 import type { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
-import { drainMicrotasks } from "../testing/adapters/drain-microtasks.ts";
+import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf, responseOf } from "../testing/scripted-peers.ts";
 import { fetchSnapshot } from "./fetch-snapshot.ts";
 

@@ -99,3 +99,12 @@ test("a parent directory that may not be opened needs no fsync, but one whose fs
   await build(failing("EACCES"), { dataDir: "/srv/data" });
   await assert.rejects(build(failing("EIO"), { dataDir: "/srv/data" }), { code: "EIO" });
 });
+
+test("the marker of an interrupted build stays if the retry fails too", async () => {
+  const disk = diskWith([marker, "data/member/store"]);
+  await assert.rejects(
+    build(disk, {}, () => Promise.reject(new Error("corrupt"))),
+    /corrupt/,
+  );
+  assert.equal((await disk.stat(marker))?.kind, "file");
+});

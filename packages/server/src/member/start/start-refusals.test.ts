@@ -124,3 +124,16 @@ test("a joining member does not take the place of a member that has a name or cl
 
   assert.deepEqual([{ name: "", clientUrls: [] }, { name: "" }, { clientUrls: [] }].map(isFree), [true, false, false]);
 });
+
+test("a new member starts below a directory that it may not open, but not below one whose fsync fails", async () => {
+  const start = (code: "EACCES" | "EIO") => {
+    const host = new BareHost();
+    host.disk = host.disk.killProcess({
+      fault: ({ kind, path }) => (kind === "syncdir" && path === "/" ? code : undefined),
+    });
+    return host.start({ dataDir: "/srv/m1.etcd" });
+  };
+
+  await start("EACCES");
+  await assert.rejects(start("EIO"), { code: "EIO" });
+});

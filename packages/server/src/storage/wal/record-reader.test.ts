@@ -97,3 +97,8 @@ test("a record that begins exactly at the end of the read buffer is read", async
   encoder.entry(entryOf(1));
   assert.deepEqual(await read(encoder.bytes()), { offset: encoder.length, torn: false });
 });
+
+test("a record that no reader would accept is never encoded", () => {
+  const tooLarge = new Uint8Array(256 * 2 ** 20 + 1);
+  assert.throws(() => new RecordEncoder(0).metadata(tooLarge), /a record is larger than any reader accepts/);
+});

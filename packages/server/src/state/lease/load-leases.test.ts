@@ -1,0 +1,19 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { buckets } from "../../ports/index.ts";
+import { MemoryBackend } from "../../storage/backend/testing/index.ts";
+import { encodeLeaseRecord, leaseKey } from "./lease-record.ts";
+import { loadLeases } from "./load-leases.ts";
+
+test("a record that cannot be decoded, or is that of another lease, is reported with its key", () => {
+  for (const [value, found] of [
+    [Uint8Array.of(0xff), "an invalid leasepb.Lease"],
+    [encodeLeaseRecord({ id: 8n, ttl: 5, remainingTtl: 0 }), "the record of lease 8"],
+  ] as const) {
+    const backend = new MemoryBackend();
+    backend.put(buckets.lease, leaseKey(7n), value);
+
+    const message = `bucket lease, key [0 0 0 0 0 0 0 7]: expected that lease's record, found ${found}`;
+    assert.throws(() => [...loadLeases(backend)], { name: "LeaseCorruptError", message });
+  }
+});
