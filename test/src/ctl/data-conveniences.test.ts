@@ -55,12 +55,22 @@ describe("conveniences of the data commands", () => {
   test("--dest-prefix refuses to lose or double a slash, and to prune every key without --all", async () => {
     for (const [flags, message] of [
       ["--prefix /a/ --dest-prefix /b --prune", /would become "\/bx", which lacks a separator/],
-      ["--dest-prefix /b/", /would become "\/b\/\/a\/x", which has a double slash/],
+      ["--dest-prefix /b/", /would become "\/b\/\/a\/x", which has a double slash.*such as --prefix \/$/m],
       ["--prefix /a/x --dest-prefix=", /which is empty/],
       ["--prefix /a/ --dest-prefix= --prune", /add --all/],
     ] as const) {
       assert.match((await etcd.run(`import - ${flags}`, "/a/x: 1")).stderr, message);
     }
+  });
+
+  test("a refused --prune names the way out", async () => {
+    await etcd.ctl("put /narrow/db/host h");
+    const exported = await etcd.ctl("export /narrow/db/");
+    const prune = "import - --prune --prefix /narrow/";
+
+    assert.match((await etcd.run(prune, exported)).stderr, /pass --prefix "\/narrow\/db\/"/);
+    assert.match((await etcd.run(prune, exported.split("\n")[1])).stderr, /leave out --prune/);
+    assert.match(await etcd.ctl(`${prune} --allow-empty`, "{}"), /1 deleted/);
   });
 
   test("etcdctl and etcdutl read a zipped snapshot, and a damaged archive is refused", async (t) => {

@@ -57,7 +57,7 @@ test("YAML and JSON scalars such as 007, no and 1.10 are imported as their liter
 
 test("openKeyFile() rejects an invalid file with the line number and the cause", async () => {
   const cases: [string | Uint8Array, RegExp][] = [
-    ["\n", /line 1: the file is empty/],
+    ["\n", /line 1: the file is empty; to mean no keys, write \{\}/],
     ["```yaml\na: 1\n```", /line 1: the file is a Markdown code block/],
     ['{"a":NaN}', /found "NaN"/],
     ["a=1\nb=2", /line 1: expected an export, JSON, or YAML/],

@@ -112,7 +112,7 @@ async function readDocument(chunks: Chunks, options: KeyFileOptions): Promise<Fi
   }
 
   const text = lines.join("\n");
-  if (text.trim() === "") throw new KeyFileError(1, "the file is empty");
+  if (text.trim() === "") throw new KeyFileError(1, "the file is empty; to mean no keys, write {} into it");
   if (text.startsWith("```")) throw new KeyFileError(1, "the file is a Markdown code block; remove the lines with ```");
 
   const looksLikeJson = /\.jsonl?$/i.test(name) || (/^\s*[[{]/.test(text) && !/\.ya?ml$/i.test(name));

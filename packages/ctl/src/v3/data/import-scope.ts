@@ -48,7 +48,7 @@ export function moveOf(flags: FlagValues): PrefixMove {
 export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValues): Promise<ImportScope> {
   const { file } = source;
   const problem = flags.isOn("prune") && file !== undefined ? pruneProblem(file, move.from) : undefined;
-  if (problem !== undefined) throw fail(`cannot prune ${goQuote(move.to)}: ${problem}`);
+  if (problem !== undefined) throw fail(`cannot prune ${goQuote(move.to)}: ${problem}; ${pruneAdvice(source)}`);
 
   const firstKey = await firstKeyOf(source, move.from);
   if (firstKey === undefined) checkEmpty(source, move, flags);
@@ -63,6 +63,14 @@ export async function scopeOf(source: Source, move: PrefixMove, flags: FlagValue
     keyCount: move.from.length === 0 ? file?.keyCount : undefined,
     largest: largest && { ...largest, key: moveKey(largest.key, move) },
   };
+}
+
+/** Returns what to do about a file that cannot justify `--prune`. */
+function pruneAdvice({ file }: Source): string {
+  const exported = file?.partialReason === undefined ? file?.header?.prefix : undefined;
+  return exported === undefined
+    ? "leave out --prune, or import a complete file"
+    : `to prune only what it covers, pass --prefix ${goQuote(exported)}`;
 }
 
 /** Throws if a source without keys under the prefix is probably a mistake, such as a failed dump or a mistyped prefix. */
@@ -84,7 +92,9 @@ function checkNewName(key: Uint8Array, move: PrefixMove): void {
   if (problem === undefined) return;
 
   const renaming = `${goQuote(key)} would become ${goQuote(moveKey(key, move))}, which ${problem}`;
-  throw fail(`${renaming}; --dest-prefix replaces --prefix, so end both with "/"`);
+  const lacksPrefix = move.from.length === 0 && key[0] === "/".charCodeAt(0);
+  const advice = lacksPrefix ? "name the part to replace, such as --prefix /" : 'end both with "/"';
+  throw fail(`${renaming}; --dest-prefix replaces --prefix, so ${advice}`);
 }
 
 async function* moved(records: AsyncIterable<KeyRecord>, move: PrefixMove): AsyncGenerator<KeyRecord> {
