@@ -45,6 +45,7 @@ test("the folder, the members and the clients of a generated cluster never disag
   await t.test("a gRPC proxy runs with the certificates that cert issue makes for it", () => runsProxy(site));
   await t.test("a revocation that misses a member, or that it cannot load, is reported", () => missesRevocation(site));
   await t.test("restoring and copying an older folder readmits nobody", () => restoresFolder(site));
+  await t.test("the advice for an older folder keeps the names that were added since", () => keepsNames(site));
   await t.test("etcdctl names its own certificate when that expires", () => expiresOwnCertificate(site));
   await t.test("a new folder replaces one whose CAs are lost", () => replacesFolder(site));
   await t.test("the folder stays usable after a restore under a new name, at a new address", () =>
@@ -129,6 +130,32 @@ async function restoresFolder({ cluster, dir, ports }: Site): Promise<void> {
   await expectCheck(cluster, 1, /users\/alice had been revoked/, " --update-folder");
   cluster.distribute(...members);
   await expectCheck(cluster, 0, /^OK/);
+}
+
+async function keepsNames({ cluster, dir }: Site): Promise<void> {
+  const backup = join(dir, "backup-without-names");
+  cpSync(cluster.folder, backup, { recursive: true });
+  await cluster.etcdutl("cert renew DIR --san lb.example.com,2001:db8::1");
+  await cluster.etcdutl("cert renew DIR m2 --san two.example.com");
+  await cluster.etcdutl("cert revoke DIR gate");
+  cluster.distribute(...members);
+  await expectCheck(cluster, 0, /^OK/);
+
+  rmSync(cluster.folder, { recursive: true });
+  cpSync(backup, cluster.folder, { recursive: true });
+  const { stdout, stderr } = await cluster.tryEtcdutl("cert check DIR --update-folder");
+  assert.doesNotMatch(stderr + stdout, /Copy the files/);
+  assert.match(stdout, /m1 --san lb.example.com,2001:db8::1\n.*m2 --san lb.example.com,2001:db8::1,two.example.com\n/);
+
+  await cluster.etcdutl("cert renew DIR m2 --san two.example.com");
+  await expectCheck(cluster, 1, /cert renew \S+ --san lb.example.com,2001:db8::1\n$/);
+  await cluster.etcdutl("cert renew DIR --san lb.example.com,2001:db8::1");
+  cluster.distribute(...members);
+  await expectCheck(cluster, 0, /^OK/);
+
+  await cluster.etcdutl("cert renew DIR --remove-san lb.example.com");
+  await expectCheck(cluster, 1, /Copy the files/);
+  cluster.distribute(...members);
 }
 
 async function expiresOwnCertificate({ cluster }: Site): Promise<void> {

@@ -88,7 +88,13 @@ export interface Probe extends Credentials {
  * ended it. `rejection` is set if the probe rejected the server's certificate.
  */
 export type ProbeResult =
-  | { readonly ok: true; readonly status: number; readonly text: string }
+  | {
+      readonly ok: true;
+      readonly status: number;
+      readonly text: string;
+      /** The DNS names and IP addresses in the server's certificate. */
+      readonly hosts?: readonly string[];
+    }
   | {
       readonly ok: false;
       readonly error: string;

@@ -1,5 +1,6 @@
 /** The Node implementation of the cryptography, file and network access that `etcdutl init` and `etcdutl cert` need. */
 import type { IncomingMessage } from "node:http";
+import type { TLSSocket } from "node:tls";
 import { parseArchiveUrl } from "@etcd-ts/server/node";
 import { TlsDialer } from "@etcd-ts/wire/node";
 import type { Probe, ProbeResult, Provisioning } from "../../ports/index.ts";
@@ -29,18 +30,26 @@ async function probe({ url, ca, cert, key }: Probe): Promise<ProbeResult> {
       get(url, options, resolve).on("error", reject);
     });
 
+    const hosts = hostsOf(response.socket as TLSSocket);
+
     let text = "";
     for await (const chunk of response.setEncoding("utf8")) {
       text += chunk;
       if (text.length > responseLengthMax) break;
     }
 
-    return { ok: true, status: response.statusCode ?? 0, text };
+    return { ok: true, status: response.statusCode ?? 0, text, hosts };
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
     const reason = signal.aborted ? "timed out" : message || code;
     return { ok: false, error: reason, isClosed: closedByServer.test(code), rejection: rejectionOf(code) };
   }
+}
+
+/** Returns the DNS names and IP addresses in the certificate of a connection's server. */
+function hostsOf(socket: TLSSocket): string[] {
+  const names = socket.getPeerX509Certificate()?.subjectAltName?.split(", ") ?? [];
+  return names.flatMap((name) => /^(?:DNS|IP Address):(.*)/.exec(name)?.[1] ?? []);
 }
 
 /** Returns why a server's certificate was rejected, if Node's error code says that it was. */

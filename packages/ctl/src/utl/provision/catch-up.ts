@@ -30,6 +30,13 @@ export interface Evidence {
   readonly memberNames?: readonly string[];
 }
 
+/** The changes that `adoptRevocations` has made. */
+export interface Adoption {
+  readonly text: string;
+  /** The members and users that have new files. */
+  readonly changed: readonly Holder[];
+}
+
 /** Like `withDraft`, for a command that changes the folder. It cannot undo what the members' folders already contain. */
 export function changeFolder(session: UtlSession, { create, use }: DraftUse): Promise<void> {
   return withDraft(session, {
@@ -39,7 +46,7 @@ export function changeFolder(session: UtlSession, { create, use }: DraftUse): Pr
       const adopted = await adoptRevocations(draft, { revoked: (kind) => revokedInFiles(draft, kind) });
 
       await use(draft);
-      if (adopted !== "") session.shell.err(`\nWarning: ${adopted}`);
+      if (adopted !== undefined) session.shell.err(`\nWarning: ${adopted.text}${copyText(draft, adopted.changed)}`);
     },
   });
 }
@@ -65,12 +72,12 @@ export function refuseOlderCas(draft: ClusterDraft): void {
 
 /**
  * Adds the revocations that the record lacks, and removes or re-enrolls the members and users that they concern.
- * Returns a text about the changes, which is empty if there were none.
+ * Returns undefined if it lacks none.
  */
-export async function adoptRevocations(draft: ClusterDraft, evidence: Evidence): Promise<string> {
+export async function adoptRevocations(draft: ClusterDraft, evidence: Evidence): Promise<Adoption | undefined> {
   const { record, nowMs } = draft;
   const missing = caKinds.map((kind) => ({ kind, serials: unrecorded(draft, kind, evidence.revoked(kind)) }));
-  if (missing.every(({ serials }) => serials.length === 0)) return "";
+  if (missing.every(({ serials }) => serials.length === 0)) return undefined;
   for (const { kind, serials } of missing) addRevocations(record, { kind, serials, revokedMs: nowMs });
 
   const lines = [`${draft.shown("ca")} lacked revocations that were made after its backup. It has them now.`];
@@ -92,7 +99,7 @@ export async function adoptRevocations(draft: ClusterDraft, evidence: Evidence):
 
   const changed = [...new Set([...serversOf(record), ...replaced])];
   await writeTrust(draft, changed);
-  return `${lines.join("\n")}\n${copyText(draft, changed)}`;
+  return { text: `${lines.join("\n")}\n`, changed };
 }
 
 /** Returns whether a revocation covers one of a holder's certificates that the record lists as not revoked. */

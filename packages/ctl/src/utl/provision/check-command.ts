@@ -60,10 +60,12 @@ async function updateFolder(draft: ClusterDraft, sightings: readonly Sighting[])
     ],
     memberNames: sightings.flatMap(({ memberList = [] }) => memberList.map(({ name }) => name)),
   });
-  if (adopted === "") return "";
+  if (adopted === undefined) return "";
 
   draft.commit();
-  return `${adopted}\n`;
+  // The check decides about the members' files, which may need a renewal before they are copied.
+  const users = adopted.changed.filter(({ kind }) => kind === "user");
+  return `${adopted.text}${users.length > 0 ? copyText(draft, users) : ""}\n`;
 }
 
 function statusOf(findings: readonly Finding[]): Status {
@@ -107,9 +109,24 @@ function nextStep(draft: ClusterDraft, findings: readonly Finding[]): string {
   if (having("foreign CA").length > 0)
     return `If ${dir} is from before a rotation, copy nothing: restore a newer backup, or see "Replace a lost CA folder" in docs/init.md.
 Otherwise: ${copyText(draft, toMembers("foreign CA"))}`;
-  if (having("renew").length > 0) return `Renew the certificates, and copy them: etcdutl cert renew ${dir}\n`;
+  if (having("renew").length > 0) return renewText(draft, findings);
   if (having("copy").length > 0) return copyText(draft, toMembers("copy"));
   if (having("unknown").length > 0)
     return "Every member must run a current release, and this machine must reach its client and peer ports.\n";
   return "";
+}
+
+/** Returns the commands that renew the certificates, and keep the names that only the members know. */
+function renewText(draft: ClusterDraft, findings: readonly Finding[]): string {
+  const command = `etcdutl cert renew ${draft.shown()}`;
+  const losses = findings.flatMap(({ member, lostSans }) =>
+    member && lostSans ? [{ name: member.name, flag: `--san ${lostSans.join(",")}` }] : [],
+  );
+  const [first] = losses;
+  if (first === undefined) return `Renew the certificates, and copy them: ${command}\n`;
+
+  const isShared = losses.filter(({ flag }) => flag === first.flag).length === membersOf(draft.record).length;
+  const words = isShared ? [first.flag] : losses.map(({ name, flag }) => `./${name} ${flag}`);
+  const lines = words.map((text) => `  ${command} ${text}\n`);
+  return `Renew the certificates with the names that clients may use, and only then copy them:\n${lines.join("")}`;
 }

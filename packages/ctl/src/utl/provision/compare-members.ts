@@ -17,7 +17,8 @@ import {
   knownGenerations,
   type Member,
 } from "./cluster-record.ts";
-import { clientUrlOf, peerUrlOf } from "./hosts.ts";
+import { serverHostsOf } from "./holder-files.ts";
+import { clientUrlOf, parseHost, peerUrlOf } from "./hosts.ts";
 import { type Sighting, strangersIn } from "./member-probes.ts";
 import { unenforced, unrecorded } from "./revocations.ts";
 
@@ -42,6 +43,8 @@ export interface Finding {
   readonly message: string;
   /** The member that it concerns, if it concerns one. */
   readonly member?: Member;
+  /** The names in the member's certificate that a renewal would drop. */
+  readonly lostSans?: readonly string[];
 }
 
 /** Returns all findings about the folder and the members, without duplicates. */
@@ -109,6 +112,22 @@ function* checkMember(draft: ClusterDraft, sighting: Sighting): Iterable<Finding
       yield { cause: "unknown", message: `${member.name} has not opened its ${kind} port with TLS` };
     else yield* checkPort(draft, { member, kind, tls });
   }
+  yield* checkSans(draft, sighting);
+}
+
+/** Finds the names that a member was given after the backup that the folder is from. */
+function* checkSans(draft: ClusterDraft, { member, ports, report }: Sighting): Iterable<Finding> {
+  const serial = report?.client?.certificate.serial;
+  // A recorded certificate has other names only if the operator has removed them since.
+  const isRecorded = issuedTo(draft, member.folder, "server").some((one) => serialOf(one.serial) === serial);
+  if (isRecorded || !ports.client.ok) return;
+
+  const hosts = (ports.client.hosts ?? []).flatMap((host) => parseHost(host) ?? []);
+  const lostSans = hosts.filter((host) => !serverHostsOf(member).includes(host));
+  if (lostSans.length === 0) return;
+
+  const message = `${member.name} is also certified as ${lostSans.join(", ")}, which ${draft.shown("ca")} lacks`;
+  yield { cause: "renew", message, lostSans };
 }
 
 function* checkHandshake(draft: ClusterDraft, { member, ports }: Sighting, kind: CaKind): Iterable<Finding> {

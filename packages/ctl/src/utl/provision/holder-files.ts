@@ -9,6 +9,7 @@ import {
   type Holder,
   type Issued,
   issuingGeneration,
+  type Member,
 } from "./cluster-record.ts";
 import { memberConfig } from "./member-config.ts";
 import { refusal } from "./refusal.ts";
@@ -98,6 +99,11 @@ function identityOf(holder: Holder, certificate: CertificateName, formerHosts: r
   return certificate === "peer"
     ? { ...subject, hosts: [...new Set(hosts)], usages: ["server", "client"] }
     : { ...subject, hosts: [...new Set([...hosts, "localhost", ...holder.sans])], usages: ["server"] };
+}
+
+/** Returns the names and addresses that a renewal puts into the certificate of a member's client port. */
+export function serverHostsOf(member: Member): readonly string[] {
+  return identityOf(member, "server", []).hosts;
 }
 
 function writeMissingSettings(draft: ClusterDraft, holder: Holder): void {

@@ -34,7 +34,8 @@ export function addedMembersText(draft: ClusterDraft, added: readonly Member[]):
   return `Added ${added.map(({ name }) => name).join(", ")} to the cluster ${clusterNameOf(draft.record)} in ${draft.shown()}.
 
 ${startText(draft, added)}
-A new member joins the running cluster by itself. Then replace this line in the other members' etcd.yaml, for their next start:
+A new member joins the running cluster by itself. No existing file was changed, so edit them in the folder and on the hosts.
+Replace this line in the other members' etcd.yaml, for their next start:
   ${joinLine(draft.record)}
 and this line in the env files:
   ${endpointsLine(draft.record)}
