@@ -93,13 +93,18 @@ test("health probes, lease requests and deletes are served while puts wait for m
   assert.deepEqual(outcomes, ["waiting", "ok", "ok", "ok"]);
 });
 
-test("a write that is cancelled while it waits is never executed; one cancelled later reports its real result", async () => {
+test("a write that is cancelled while it waits is never executed; one cancelled after its submission reports its real result", async () => {
   const { member, pass, call, use } = await fixture();
   const early = new AbortController();
   const late = new AbortController();
   const codes: number[] = [];
   member.admission.addObserver((_request, { code }) => void codes.push(code));
-  member.admission.addCheck(() => void member.ports.clock.endOfTurn(() => late.abort()));
+  const { replicatedLog } = member.log;
+  const propose = replicatedLog.propose.bind(replicatedLog);
+  replicatedLog.propose = (...submission) => {
+    late.abort();
+    return propose(...submission);
+  };
   await use(0.9);
   outcomesOf(
     call(KV.Put, { key: keyBytes("early") }, early.signal),
