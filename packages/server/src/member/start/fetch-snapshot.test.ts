@@ -20,7 +20,7 @@ function fixture(methods: object = {}, stored: Promise<void> = Promise.resolve()
   let receiver!: PeerReceiver;
 
   const request = async (id: bigint, { method, path }: PeerRequest) => {
-    if (id === 3n) throw "down";
+    if (id === 3n) throw new Error("down");
     if (`${method} ${path}` === "GET /members")
       return responseOf(200, encodeMembers([1n, 2n, 3n, 4n].map((one) => memberOf(one))));
     asked.push(id);
@@ -62,7 +62,7 @@ test("the member learns the others from the first peer that it hears, and asks t
   await pass(10_000);
   assert.deepEqual(log.take(), [
     ["info: rebuilding the store from a snapshot of another member", { "needed-index": 10 }],
-    ["debug: failed to ask for a snapshot", { "remote-peer-id": "3", error: "down" }],
+    ["debug: failed to ask for a snapshot", { "remote-peer-id": "3", error: "Error: down" }],
   ]);
 });
 
