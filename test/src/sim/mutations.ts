@@ -45,6 +45,7 @@ const rangePath = "/etcdserverpb.KV/Range";
 const putPath = "/etcdserverpb.KV/Put";
 const timeToLivePath = "/etcdserverpb.Lease/LeaseTimeToLive";
 const watchPath = "/etcdserverpb.Watch/Watch";
+const notDurable = /is durable|on the disks of a quorum/;
 const consistentIndex = Uint8Array.from("consistent_index", (letter) => letter.charCodeAt(0));
 
 /** The deliberate bugs (mutations) that the checks of an ordinary schedule must detect. */
@@ -53,14 +54,14 @@ export const mutations: readonly PinnedMutation[] = [
     name: "the log is never synced",
     hosts: 1,
     seed: 1,
-    complaint: /ended by itself: WalCorruptionError/,
+    complaint: notDurable,
     ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {
     name: "writes are answered before the log is synced",
     hosts: 1,
-    seed: 9,
-    complaint: /ended by itself: WalCorruptionError/,
+    seed: 1,
+    complaint: notDurable,
     ports: (ports) =>
       withFiles(ports, (file) => ({
         datasync: (done) => {
@@ -74,7 +75,7 @@ export const mutations: readonly PinnedMutation[] = [
     name: "new names in directories are never synced",
     hosts: 1,
     seed: 1,
-    complaint: /ended by itself: WalCorruptionError/,
+    complaint: notDurable,
     ports: (ports) => ({ ...ports, disk: forwarding(ports.disk, { syncDirectory: async () => {} }) }),
   },
   {
@@ -183,7 +184,7 @@ export const mutations: readonly PinnedMutation[] = [
     name: "followers never sync their logs",
     hosts: 3,
     seed: 2,
-    complaint: /ended by itself: WalCorruptionError/,
+    complaint: notDurable,
     ports: (ports) => withFiles(ports, () => ({ datasync: (done) => done(), datasyncNow: () => {} })),
   },
   {

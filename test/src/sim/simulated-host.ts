@@ -21,6 +21,7 @@ import {
   type MemoryDisk,
   RecordedMetrics,
   SeededRandom,
+  ShortWalError,
   WalCorruptionError,
 } from "@etcd-ts/server/testing";
 import { checkAtMostOnce } from "./at-most-once.ts";
@@ -114,6 +115,8 @@ const damageMs = 10;
 const fullDisk: Excuse = { name: "exit on a full disk", errorClass: DiskError, message: /ENOSPC/ };
 const ioError: Excuse = { name: "exit on an I/O error", errorClass: DiskError, message: /EIO/ };
 const flippedBit: Excuse = { name: "no start after a flipped bit", errorClass: WalCorruptionError };
+/** A flipped bit in the last record can look like a WAL that ends early. */
+const flippedLastBit: Excuse = { ...flippedBit, errorClass: ShortWalError };
 const failedJoins: readonly Excuse[] = [
   { name: "join without a reachable peer", errorClass: Error, message: /^cannot fetch cluster info from peer urls/ },
   {
@@ -366,7 +369,7 @@ export class SimulatedHost {
     if (life.diskErrors.has("ENOSPC")) excuses.push(fullDisk);
     if (life.diskErrors.has("EIO")) excuses.push(ioError);
     if (this.#isJoining) excuses.push(...failedJoins);
-    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit);
+    if (this.#isDamaged && life.member === undefined) excuses.push(flippedBit, flippedLastBit);
     return excuses;
   }
 

@@ -89,5 +89,5 @@ export { nobody } from "../state/auth/index.ts";
 export { formatId } from "../state/membership/index.ts";
 export { isFailure } from "../state/mvcc/index.ts";
 export { type BeforeCommit, MemoryBackend, MemoryDisk } from "../storage/backend/testing/index.ts";
-export { WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
+export { ShortWalError, WalCorruptionError, WalFailedError } from "../storage/wal/index.ts";
 export { type DurableLog, DurableWal } from "../storage/wal/testing/index.ts";
