@@ -83,7 +83,9 @@ async function checkContent({ folder }: Project, name: string): Promise<void> {
   const all = await readdir(join(folder, "node_modules", name), { recursive: true });
   const files = all.filter((file) => !file.startsWith("node_modules"));
   const strays = files.filter((file) => /\.test\.(js|ts|d\.ts)|\.node$|testdata|tsbuildinfo|(^|\/)src\//.test(file));
-  assert.deepEqual(strays, []);
+  // The example service's test is part of the example.
+  const unexpected = strays.filter((file) => file !== "examples/service/service.test.js");
+  assert.deepEqual(unexpected, []);
   const wanted =
     name === "etcd-ts" ? ["LICENSE", "bin/etcd", "docs/install.md", "examples/README.md"] : ["dist/bundle/LICENSE"];
   for (const file of ["README.md", ...wanted]) assert.ok(files.includes(file), `${file} is missing`);
