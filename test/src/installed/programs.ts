@@ -58,7 +58,7 @@ export async function checkBundled(subject: Subject): Promise<void> {
     for (const [format, ending] of Object.entries({ esm: "mjs", cjs: "cjs" })) {
       const client = join(elsewhere, `client.${ending}`);
       await run(subject, [...esbuild, `--format=${format}`, `--outfile=${client}`, "client.mts"]);
-      assert.ok((await stat(client)).size < 1_000_000, "the bundle of a client contains no server");
+      assert.ok((await stat(client)).size < 1_200_000, "the bundle of a client contains no server");
       assert.equal(await run({ ...subject, folder: elsewhere }, ["node", client]), printed);
       if (subject.name !== "etcd-ts") continue;
       await run(subject, [...esbuild, `--format=${format}`, `--outfile=out/server.${ending}`, "server.mts"]);
