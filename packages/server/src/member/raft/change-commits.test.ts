@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
+import { type Message, MessageType } from "@etcd-ts/raft";
 import type { MemberCluster } from "../cluster/member-cluster.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
 import { text } from "../testing/bare-host.ts";
@@ -72,6 +73,40 @@ for (const removed of ["follower", "leader"] as const) {
     });
   }
 }
+
+test("a leader that removes itself serves no read without a write that the survivor has acknowledged", async () => {
+  const cluster = await started(2);
+  const leader = cluster.leader!.member!;
+  const survivor = cluster.hosts.find((host) => host !== cluster.leader)!;
+  const { changes, leadership } = leader.cluster as MemberCluster;
+  mock.method(leadership, "release", async () => {});
+
+  // The survivor's acknowledgements are lost, so it applies entries that the leader does not know to be committed.
+  const carry = cluster.network.carry.bind(cluster.network);
+  const loss = mock.method(cluster.network, "carry", (message: Message) => {
+    return message.type === MessageType.appResp || carry(message);
+  });
+  let isWritten = false;
+  survivor.member!.propose("put", PutRequest.encode(PutRequest.create({ key: text("k") })), () => {
+    isWritten = true;
+  });
+  await pass(cluster, 50);
+
+  // The survivor still responds to heartbeats while it syncs the removal.
+  survivor.fsyncMs = 300;
+  void changes.remove(leader.memberId);
+  await cluster.until(() => isWritten);
+  const acknowledged = survivor.member!.requests.appliedIndex;
+  let readIndex: number | undefined;
+  leader.linearizableRead((error) => {
+    if (error === undefined) readIndex = leader.requests.appliedIndex;
+  });
+  await pass(cluster, 100);
+  loss.mock.restore();
+  await cluster.until(() => readIndex !== undefined);
+
+  assert.ok(readIndex! >= acknowledged, `read at index ${readIndex}, after a write at ${acknowledged}`);
+});
 
 test("a member that has applied a membership change still has it after a power cut, even if it restarts with no peer running", async () => {
   const cluster = await started(3);

@@ -33,6 +33,8 @@ export class ChangeCommits {
   readonly #parts: ChangeCommitsParts;
   /** The membership changes that no durable commit index covers yet, in index order. */
   #pending: Entry[] = [];
+  /** The highest commit index that `asCommitting` has put into a message, and the term of that message. */
+  #announced: { readonly index: number; readonly term: number } | undefined;
 
   constructor(parts: ChangeCommitsParts) {
     this.#parts = parts;
@@ -80,7 +82,21 @@ export class ChangeCommits {
     const { voters, votersOutgoing } = node.status().confState;
     const isPair = voters.length === 2 && votersOutgoing.length === 0 && voters.includes(memberId);
     if (!isPair || !voters.includes(message.to)) return undefined;
+
+    this.#announced = { index: this.readIndexFor(last.index), term: message.term };
     return { ...message, commit: last.index };
+  }
+
+  /**
+   * Returns the index that a read must wait for, given the Raft core's. After `asCommitting`, the follower may apply
+   * entries and respond to their clients before this leader learns that they are committed.
+   */
+  readIndexFor(index: number): number {
+    // A later leader may overwrite the announced entries, and knows its own commit index.
+    if (this.#announced !== undefined && this.#announced.term !== this.#parts.node.status().term)
+      this.#announced = undefined;
+
+    return Math.max(index, this.#announced?.index ?? 0);
   }
 
   #setPending(pending: Entry[]): void {

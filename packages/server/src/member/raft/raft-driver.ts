@@ -271,7 +271,10 @@ export class RaftDriver {
       leader.update(softState);
     }
 
-    if (readStates.length > 0) this.#parts.consumer().confirmReads(readStates);
+    if (readStates.length > 0) {
+      const reads = readStates.map(({ index, context }) => ({ index: this.#changes.readIndexFor(index), context }));
+      this.#parts.consumer().confirmReads(reads);
+    }
     if (witnessRequest !== undefined) this.#parts.askWitness?.(witnessRequest);
   }
 
@@ -304,6 +307,8 @@ export class RaftDriver {
   }
 
   #sendToPeer(message: Message): void {
+    if (message.type === MessageType.readIndexResp) message.index = this.#changes.readIndexFor(message.index);
+
     const committing = this.#changes.asCommitting(message);
     if (committing === undefined) this.#outbox.send(message);
     else this.#afterSync.push(committing);
