@@ -57,6 +57,7 @@ class Scenario {
     const local = [this.#write, this.#files, this.#restart, this.#checkpoint];
     const shared = [this.#election, this.#election, this.#transfer, this.#snapshot, this.#change, this.#read];
     const scenarios = this.#hosts === 1 ? local : [...local, ...shared, this.#change];
+    if (this.#hosts === 2) scenarios.push(this.#selfRemoval, this.#selfRemoval, this.#selfRemoval);
 
     if (this.#random.below(largeOneIn) === 0) this.#largeEntries();
     this.#pick(...scenarios).call(this);
@@ -115,6 +116,21 @@ class Scenario {
     const moment = this.#pick("changeSent", "changeSent", "changeApplied");
     const reads = [1, 4, 10, 50].map((afterMs) => ({ what: linearizableRead, afterMs }));
     this.#aim(moment, [...this.#strikes(), { what: this.#put(0), afterMs: 0, isElsewhere: true }, ...reads]);
+  }
+
+  /** Replaces the leader of a pair and loses its attempts to hand over, so that it replicates its own removal. */
+  #selfRemoval(): void {
+    const aim = (moment: Moment, strikes: readonly Strike[], skip = 0) => {
+      this.#add({ kind: "aim", moment, skip, strikes });
+    };
+
+    aim("heartbeat", [{ what: { kind: "place", stays: true, asLearner: false }, afterMs: 0 }]);
+    for (let skip = 0; skip < 12; skip++)
+      aim("transfer", [{ what: { kind: "isolate", direction: "out", forMs: 0.01 } }], skip);
+
+    const reads = [1, 4, 10, 50].map((afterMs) => ({ what: linearizableRead, afterMs }));
+    aim("changeSent", [{ what: this.#stall(), isElsewhere: true }, ...reads]);
+    if (this.#random.below(2) === 0) aim("changeApplied", this.#strikes());
   }
 
   /** Cuts a leader off from all or some of its followers, or pauses it, while reads keep arriving. */

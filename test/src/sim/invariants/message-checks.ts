@@ -97,13 +97,15 @@ export class MessageChecks {
       this.#complain(`${leadership} has a follower commit entry ${commit}, which is not on that follower's disk`);
   }
 
-  #announcedCommit(leadership: Leadership, { commit }: Message): void {
+  #announcedCommit(leadership: Leadership, { commit, to }: Message): void {
     const { leader, term } = leadership;
     if (commit <= leader.status.commit) return;
 
     // With two voters, the follower's own append commits an entry that is durable on the leader (`ChangeCommits`).
-    const isPair = leader.voterSets.some((voters) => voters.length === 2);
-    if (!isPair || !leader.disk.holds(commit, term))
+    // The message may leave after the leader has applied its own removal.
+    const isOnlyOther = (voters: readonly bigint[]) =>
+      voters.includes(to) && voters.every((id) => id === leader.id || id === to);
+    if (!leader.voterSets.some(isOnlyOther) || !leader.disk.holds(commit, term))
       this.#complain(`${leadership} announces the commit index ${commit} before it has committed that entry`);
   }
 
