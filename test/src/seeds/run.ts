@@ -1,5 +1,5 @@
 /**
- * Runs every command in the etcd 2, 0.4 and 0.2 documents, with real curl and real flags. `--only 001` selects a document,
+ * Runs every command in the etcd 2, 0.4 and 0.2 documents, with real curl and real flags. `--only 0.4` selects a document,
  * `--chapter WORD` the chapters whose title contains the word, and `--exec "PROGRAM FLAGS"` another server.
  *
  * The documents name fixed ports, so each runs in a network namespace of its own. With `--here`, or where the system allows no
@@ -14,14 +14,14 @@ import {
   Program,
   runProgram,
 } from "../harness/index.ts";
+import { api02 } from "./api-0-2.ts";
+import { api04 } from "./api-0-4.ts";
+import { apiV2 } from "./api-v2.ts";
 import { runChapter } from "./run-chapter.ts";
-import { seed000 } from "./seed-000.ts";
-import { seed001 } from "./seed-001.ts";
-import { seed002 } from "./seed-002.ts";
-import type { Chapter, Run, Seed, Step } from "./step.ts";
+import type { ApiDocument, Chapter, Run, Step } from "./step.ts";
 
 /** The etcd documents whose example commands are run, ordered from the newest API to the oldest. */
-const seeds: readonly Seed[] = [seed000, seed001, seed002];
+const documents: readonly ApiDocument[] = [apiV2, api04, api02];
 
 /** The `unshare` arguments that run the command that follows them in a new network namespace. */
 const unshareArgs = [
@@ -37,7 +37,7 @@ const unshareArgs = [
 export const main = defineSuite({
   name: "seeds",
   options: { chapter: "", exec: bin("etcd"), verbose: false, here: false },
-  concurrency: seeds.length,
+  concurrency: documents.length,
   checks: async ({ options: { chapter, exec, verbose, here } }) => {
     const isIsolated = !here && (await runProgram("unshare", [...unshareArgs, "true"])).code === 0;
     if (!here && !isIsolated) console.log("seeds: no network namespaces, so the documents use this machine's ports");
@@ -46,7 +46,7 @@ export const main = defineSuite({
     if (chapter !== "") args.push(`--chapter=${chapter}`);
     if (verbose) args.push("--verbose");
 
-    return seeds
+    return documents
       .map(({ name, chapters }) => ({ name, chapters: chapters.filter(({ title }) => title.includes(chapter)) }))
       .filter(({ chapters }) => chapters.length > 0)
       .map(

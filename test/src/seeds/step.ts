@@ -94,7 +94,7 @@ export interface Chapter {
 }
 
 /** The commands of one etcd document, grouped into chapters. */
-export interface Seed {
+export interface ApiDocument {
   readonly name: string;
   readonly chapters: readonly Chapter[];
 }

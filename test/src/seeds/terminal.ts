@@ -35,7 +35,7 @@ const stopTimeoutMs = 10_000;
 
 /** Runs a document's commands and servers in a temporary folder. */
 export class Terminal {
-  readonly folder = mkdtempSync(join(tmpdir(), "etcd-seed-"));
+  readonly folder = mkdtempSync(join(tmpdir(), "etcd-terminal-"));
   readonly #shells = new Set<Program>();
   #commands = 0;
 

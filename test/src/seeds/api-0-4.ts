@@ -1,10 +1,10 @@
 /**
  * The chapters of "etcd API" in the etcd 0.4 documentation. The lock and leader modules are those of 0.3, because 0.4.9
  * removed them. Example indexes taken from unrelated runs, and responses that no release returns as printed, are handled as in
- * `seed-000.ts`. Where a module's chapter describes an error without a command, a command is added.
+ * `api-v2.ts`. Where a module's chapter describes an error without a command, a command is added.
  */
-import { as04, cluster, config, machineChapters } from "./seed-001-machines.ts";
-import { type Chapter, given, type Json, type Seed, type Start, type Step } from "./step.ts";
+import { as04, cluster, config, machineChapters } from "./api-0-4-machines.ts";
+import { type ApiDocument, type Chapter, given, type Json, type Start, type Step } from "./step.ts";
 
 const url = "http://127.0.0.1:4001";
 const start: Start = { start: "./bin/etcd -data-dir machine0 -name machine0", as: "machine0", url };
@@ -821,8 +821,8 @@ const clusterConfig: Chapter = {
 };
 
 /** The example commands from the etcd 0.4 documentation. */
-export const seed001: Seed = {
-  name: "001",
+export const api04: ApiDocument = {
+  name: "0.4",
   chapters: [
     version,
     keys,

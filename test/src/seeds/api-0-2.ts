@@ -3,7 +3,7 @@
  * copy of the document lacks the URLs of its curl commands, so they are taken from that release's README. The steps
  * that clone and build etcd are left out.
  */
-import type { Chapter, Json, Run, Seed, Start, Step } from "./step.ts";
+import type { ApiDocument, Chapter, Json, Run, Start, Step } from "./step.ts";
 
 const url = "http://127.0.0.1:4001";
 const start: Start = { start: "./etcd -d node0 -n node0", as: "node0", url };
@@ -419,8 +419,8 @@ const keyUsage: Chapter = {
 };
 
 /** The example commands from the README of etcd 0.2.0-rc1. */
-export const seed002: Seed = {
-  name: "002",
+export const api02: ApiDocument = {
+  name: "0.2",
   chapters: [
     node,
     https,

@@ -4,7 +4,7 @@
  * returns the printed response, the step has a `remark`.
  */
 import { printedId } from "../harness/index.ts";
-import { type Chapter, given, type Json, type Seed, type Start, type Step } from "./step.ts";
+import { type ApiDocument, type Chapter, given, type Json, type Start, type Step } from "./step.ts";
 
 const url = "http://127.0.0.1:2379";
 const start: Start = { start: "./bin/etcd", as: "etcd", url };
@@ -735,8 +735,8 @@ const statistics: Chapter = {
 };
 
 /** The example commands from the etcd 2 documentation. */
-export const seed000: Seed = {
-  name: "000",
+export const apiV2: ApiDocument = {
+  name: "v2",
   chapters: [
     version,
     keys,
