@@ -189,14 +189,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A certificate that etcd uses expires within 28 days.
-          description: Renew it, and the clients' certificates too; no restart is needed. For a cluster from etcdutl init, see docs/init.md.
+          description: Renew it, and the clients' certificates too; no restart is needed. For a cluster from etcdutl init, see docs/certificates.md.
       - alert: EtcdCertificateExpiring
         expr: 'etcd_tls_certificate_expiration_timestamp_seconds - time() < 3 * 86400'
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: A certificate that etcd uses expires within 3 days, or has expired.
-          description: New connections fail once it has expired, even while /readyz passes. Renew it now; see docs/init.md.
+          description: New connections fail once it has expired, even while /readyz passes. Renew it now; see docs/certificates.md.
       - alert: EtcdTlsFileUnusable
         expr: 'etcd_tls_unusable_files > 0'
         for: 10m

@@ -38,14 +38,14 @@ async function start(t: TestContext, flags: readonly string[]): Promise<ServerPr
   return server;
 }
 
-test("the runbooks of docs/replica.md print the documented output, and a promoted replica backs up to a new timeline", async (t) => {
+test("docs/rollback.md and docs/replica.md print the documented output, and a promoted replica backs up to a new timeline", async (t) => {
   const cwd = freshDirectory(t);
   const url = `file://${cwd}/archive`;
   const primary = await start(t, ["--backup-url", url, "--backup-interval", "100ms"]);
   const replica = await start(t, ["--replica-of", url, "--backup-url", url]);
   const adapt = (command: string) => command.replace("file:///var/backups/etcd", url);
   const at = ({ endpoint }: ServerProcess) => ({ cwd, adapt, env: { ETCDCTL_ENDPOINTS: endpoint } });
-  await runPage("replica.md", { heading: "Undo a deleted prefix", ...at(primary) });
+  await runPage("rollback.md", at(primary));
   assert.match(await ctl(primary.endpoint, "replica promote"), /not a replica/);
   await primary.stop();
   await printed(replica.endpoint, "replica status", /revision: 7/);

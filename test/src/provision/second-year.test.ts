@@ -1,4 +1,4 @@
-/** Tests the mistakes and disasters of a cluster's later life with real processes, following docs/init.md. */
+/** Tests the mistakes and disasters of a cluster's later life with real processes, following docs/certificates.md. */
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";

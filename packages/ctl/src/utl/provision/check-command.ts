@@ -107,7 +107,7 @@ function nextStep(draft: ClusterDraft, findings: readonly Finding[]): string {
   if (having("folder behind").length > 0)
     return `${dir} is older than the members. Copy nothing yet, and run: etcdutl cert check ${dir} --update-folder\n`;
   if (having("foreign CA").length > 0)
-    return `If ${dir} is from before a rotation, copy nothing: restore a newer backup, or see "Replace a lost CA folder" in docs/init.md.
+    return `If ${dir} is from before a rotation, copy nothing: restore a newer backup, or see "Replace a lost CA folder" in docs/certificates.md.
 Otherwise: ${copyText(draft, toMembers("foreign CA"))}`;
   if (having("renew").length > 0) return renewText(draft, findings);
   if (having("copy").length > 0) return copyText(draft, toMembers("copy"));
