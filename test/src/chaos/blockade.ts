@@ -11,13 +11,26 @@ const file = process.env["BLOCKADE_FILE"] ?? "";
 const pollMs = 20;
 let blocked = new Set<string>();
 let held: { link: string; go: () => void }[] = [];
+/** Map from each open socket with the `onread` option, whose input bypasses `push`, to its incoming link. */
+const directReaders = new Map<net.Socket, string>();
 
 setInterval(() => {
   blocked = new Set(fs.readFileSync(file, "utf8").split("\n"));
   const open = held.filter(({ link }) => !blocked.has(link));
   held = held.filter(({ link }) => blocked.has(link));
   for (const { go } of open) go();
+  for (const [socket, link] of directReaders) pauseIfBlocked(socket, link);
 }, pollMs).unref();
+
+function pauseIfBlocked(socket: net.Socket, link: string): void {
+  if (blocked.has(link)) socket.pause();
+  else if (socket.isPaused()) socket.resume();
+}
+
+function readsDirectly(socket: net.Socket): boolean {
+  const callbackKey = Object.getOwnPropertySymbols(socket).find(({ description }) => description === "kBufferCb");
+  return callbackKey !== undefined && Reflect.get(socket, callbackKey) !== null;
+}
 
 function whenOpen(link: string, go: () => void): void {
   if (blocked.has(link) || held.some((one) => one.link === link)) held.push({ link, go });
@@ -46,5 +59,11 @@ sockets.connect = function guarded(this: net.Socket & Inner, ...args: unknown[])
     });
     return isWanted;
   };
+
+  if (readsDirectly(this)) {
+    directReaders.set(this, `from ${port}`);
+    this.once("connect", () => pauseIfBlocked(this, `from ${port}`));
+    this.once("close", () => directReaders.delete(this));
+  }
   return connect.apply(this, args);
 };
