@@ -33,11 +33,12 @@ export class EtcdClient {
 
   /**
    * Creates a client that connects on its first call. With `tls`, the server's certificate must name `localhost`, because SNI
-   * allows no IP address.
+   * allows no IP address. An endpoint of the form `ipv4:HOST:PORT,HOST:PORT` balances the calls by round robin.
    */
   constructor(endpoint: string, tls?: TlsClientOptions) {
     this.#client = new grpc.Client(endpoint, credentialsOf(tls), {
       ...(tls && { "grpc.ssl_target_name_override": "localhost" }),
+      ...(endpoint.startsWith("ipv4:") && { "grpc.service_config": '{"loadBalancingConfig":[{"round_robin":{}}]}' }),
       "grpc.use_local_subchannel_pool": 1,
       "grpc.max_receive_message_length": -1,
       "grpc.max_send_message_length": -1,

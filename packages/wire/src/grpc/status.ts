@@ -33,6 +33,11 @@ export interface GrpcStatus {
   readonly message: string;
   /** Sent in the trailers together with the status. */
   readonly metadata?: Metadata | undefined;
+  /**
+   * If true, a unary call is reset with REFUSED_STREAM in place of this status, which tells the client that it may
+   * safely retry. Set it only if the request had no effect.
+   */
+  readonly isUnprocessed?: boolean | undefined;
 }
 
 /** Status message that client and server use when a deadline expires. */

@@ -104,7 +104,11 @@ export class GrpcUnaryCall extends GrpcServerCall implements UnaryCall {
     if (this.isAnswered) return;
 
     this.guardMs = 0;
-    this.finish(status);
+    if (status.isUnprocessed !== true) return this.finish(status);
+
+    this.isAnswered = true;
+    this.owner.observer.onCallHandled(this.path, status.code, this);
+    this.connection.reset(this, ErrorCode.refusedStream);
   }
 
   /** Returns whether the response can be written straight into the output buffer, without queuing or splitting it. */

@@ -15,6 +15,7 @@ export interface SentStatus {
   readonly code: number;
   readonly message: string;
   readonly metadata?: MetadataEntries | undefined;
+  readonly isUnprocessed?: boolean | undefined;
 }
 
 /** Describes a connection whose handshake is complete. */

@@ -14,6 +14,7 @@ import { electionHandlers } from "./election.ts";
 import { healthHandlers } from "./health.ts";
 import { inspectHandlers } from "./inspect.ts";
 import { kvHandlers } from "./kv.ts";
+import { withLeaderlessRefusals } from "./leaderless-refusals.ts";
 import { leaseHandlers } from "./lease.ts";
 import { LocalCalls } from "./local-calls.ts";
 import { LocalLogins } from "./local-logins.ts";
@@ -66,7 +67,11 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
   const reads = new LongReads(member.overload);
   const callers = parts.callers ?? createCallers(member, login);
   const { tokens, local } = callers;
-  const gate = new CallGate(isOf34(member) ? methodsOf34(server) : server, { member, callers, log });
+  const methods = withLeaderlessRefusals(isOf34(member) ? methodsOf34(server) : server, {
+    member,
+    clock: member.ports.clock,
+  });
+  const gate = new CallGate(methods, { member, callers, log });
   const calls = new LocalCalls(gate.handlers);
   parts.onShutdown?.(() => gate.endStreams());
   const router = { gate, log, callers };

@@ -142,3 +142,24 @@ test("awaitLeader() waits for the next leader, but only until one election timeo
   assert.deepEqual(seen, [3n, 0n]);
   assert.equal(wait(), false);
 });
+
+test("awaitLeaderOrMissing() resumes when a leader is elected, or after three election timeouts without one", () => {
+  const { clock, state, history } = fixture();
+  let resumedCount = 0;
+  const tickAfter = (durationMs: number): number => {
+    clock.advance(durationMs);
+    history.tick();
+    return resumedCount;
+  };
+
+  state.leader = 0n;
+  history.awaitLeaderOrMissing(() => resumedCount++);
+  assert.deepEqual([0, 2_900].map(tickAfter), [0, 0]);
+  state.leader = 2n;
+  assert.equal(tickAfter(100), 1);
+
+  state.leader = 0n;
+  history.awaitLeaderOrMissing(() => resumedCount++);
+  assert.deepEqual([0, 2_900, 100, 100].map(tickAfter), [1, 1, 1, 2]);
+  assert.equal(history.awaitLeaderOrMissing(assert.fail), false);
+});

@@ -39,6 +39,7 @@ export class LeaderHistory {
   #lostMs: number | undefined;
   #isMissing = false;
   readonly #waiting: (() => void)[] = [];
+  readonly #waitingUntilMissing: (() => void)[] = [];
 
   constructor(parts: LeaderHistoryParts) {
     this.#parts = parts;
@@ -49,7 +50,8 @@ export class LeaderHistory {
     this.#electedMs = this.#parts.clock.nowMs();
     this.#lostMs = undefined;
     // Defer the waiting calls, because `leaderId()` returns the new leader only after this method has returned.
-    if (this.#waiting.length > 0) this.#parts.clock.endOfTurn(() => this.#resumeWaiting());
+    if (this.#waiting.length + this.#waitingUntilMissing.length > 0)
+      this.#parts.clock.endOfTurn(() => this.#resumeWaiting());
   }
 
   /**
@@ -63,6 +65,13 @@ export class LeaderHistory {
     return true;
   }
 
+  /** Like `awaitLeader`, but waits until there is a leader or `isMissing` is true. Returns false if it is true already. */
+  awaitLeaderOrMissing(resume: () => void): boolean {
+    if (this.#isMissing || this.#waitingUntilMissing.length >= waitingMax) return false;
+    this.#waitingUntilMissing.push(resume);
+    return true;
+  }
+
   get #expectsLeader(): boolean {
     const { clock, electionMs } = this.#parts;
     if (this.#electedMs === Number.NEGATIVE_INFINITY) return false;
@@ -70,8 +79,9 @@ export class LeaderHistory {
   }
 
   #resumeWaiting(): void {
-    if (this.#parts.leaderId() === 0n && this.#expectsLeader) return;
-    for (const resume of this.#waiting.splice(0)) resume();
+    const hasLeader = this.#parts.leaderId() !== 0n;
+    if (hasLeader || !this.#expectsLeader) for (const resume of this.#waiting.splice(0)) resume();
+    if (hasLeader || this.#isMissing) for (const resume of this.#waitingUntilMissing.splice(0)) resume();
   }
 
   /** Whether there has been no leader for three election timeouts. */

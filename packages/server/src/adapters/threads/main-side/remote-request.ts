@@ -160,6 +160,6 @@ export abstract class RemoteCall extends RemoteRequest implements HandledCall {
 }
 
 /** Converts a gRPC status to the JSON form in which it is sent to an I/O thread. */
-export function sentStatusOf({ code, message, metadata }: GrpcStatus): SentStatus {
-  return { code, message, metadata: metadata && [...metadata.entries()] };
+export function sentStatusOf({ code, message, metadata, isUnprocessed }: GrpcStatus): SentStatus {
+  return { code, message, metadata: metadata && [...metadata.entries()], isUnprocessed };
 }

@@ -237,6 +237,6 @@ export class ForwardedExchange extends Forwarded {
   }
 }
 
-function statusOf({ code, message, metadata }: SentStatus): GrpcStatus {
-  return { code, message, metadata: metadata && metadataOf(metadata) };
+function statusOf({ code, message, metadata, isUnprocessed }: SentStatus): GrpcStatus {
+  return { code, message, metadata: metadata && metadataOf(metadata), isUnprocessed };
 }
