@@ -69,7 +69,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       permission: "handler",
       kind: "read",
       ...reads,
-      retry: "never",
+      retry: "resume",
       isAfter34: true,
       allowsLocalLogin: true,
       endsByItself: true,

@@ -11,10 +11,14 @@ export interface Listener {
   readonly request: WatchCreateRequest;
   /** The first revision that has not been sent to this watch. */
   nextRevision: number;
+  /** The highest revision in the header of a response to this watch. */
+  reportedRevision: number;
   tell(events: readonly Event[], revision: number): void;
   progress(revision: number): void;
   end(error: EtcdError): void;
   interrupted(error: EtcdError | undefined): void;
+  /** Called each time the upstream watch is established or resumed. */
+  resumed(): void;
 }
 
 /** Counters of watch coalescing, which are exported as metrics. */
@@ -51,7 +55,9 @@ class Broadcast {
       fragment: true,
     });
     this.subscription = new Subscription(whole, {
-      onStart: () => {},
+      onStart: () => {
+        for (const listener of this.listeners) listener.resumed();
+      },
       onEvents: (events, revision) => this.#tell(events, revision),
       onProgress: (revision) => {
         for (const listener of this.listeners) listener.progress(revision);
@@ -129,6 +135,12 @@ export class Broadcasts {
     this.#homes.delete(listener);
     home.listeners.delete(listener);
     if (home.listeners.size === 0) this.#end(nameOf(listener.request), home);
+  }
+
+  /** Returns whether a client's watch has been sent every event up to `revision`, and no later revision. */
+  isAt(listener: Listener, revision: number): boolean {
+    const upstreamNext = this.#homes.get(listener)?.subscription.nextRevision ?? 0;
+    return listener.reportedRevision <= revision && revision < Math.max(upstreamNext, listener.nextRevision);
   }
 
   #place(listener: Listener, broadcast: Broadcast): void {

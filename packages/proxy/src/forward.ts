@@ -2,7 +2,7 @@
  * Forwards calls to a member with the caller's token and deadline. The messages are either passed on unchanged or translated. The
  * caller gets the member's response or error.
  */
-import { EtcdError } from "@etcd-ts/client";
+import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
 import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
 import {
   type GrpcServer,
@@ -129,14 +129,37 @@ export function translateStream<Request, Response>(
       const options = optionsOf(call, clock);
       async function* responses(): AsyncGenerator<Uint8Array> {
         const request = outward(method.request.decode(message));
-        const stream = client.stream(method, options);
-        void stream.send(request);
-        stream.finish();
-        for await (const response of stream) yield method.response.encode(inward(response));
+        for await (const response of readStream(client, { method, request, options }))
+          yield method.response.encode(inward(response));
       }
       void copy(responses(), { call, signal: options.signal });
     });
   });
+}
+
+/**
+ * Yields the responses to a server-streaming call, all of which are read-only. Until the first response, a member that
+ * is unavailable is replaced by the next one.
+ */
+async function* readStream<Request, Response>(
+  client: EtcdClient,
+  { method, request, options }: { method: MethodInfo<Request, Response>; request: Request; options: CallOptions },
+): AsyncGenerator<Response> {
+  for (let spareCount = client.endpoints.length - 1; ; spareCount--) {
+    const stream = client.stream(method, options);
+    void stream.send(request);
+    stream.finish();
+
+    try {
+      for await (const response of stream) {
+        spareCount = 0;
+        yield response;
+      }
+      return;
+    } catch (error) {
+      if (spareCount === 0 || statusOf(error).code !== grpcCodes.unavailable) throw error;
+    }
+  }
 }
 
 async function copy(

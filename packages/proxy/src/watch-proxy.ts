@@ -1,5 +1,5 @@
 /** The Watch service of the proxy, which coalesces the watches of many clients into few upstream watches. */
-import { type EtcdError, isStaleToken } from "@etcd-ts/client";
+import { type EtcdClient, type EtcdError, isStaleToken } from "@etcd-ts/client";
 import {
   type Event,
   formatStatus,
@@ -10,57 +10,87 @@ import {
   type WatchCreateRequest,
   WatchRequest,
   WatchResponse,
+  wireErrors,
 } from "@etcd-ts/proto";
-import { retainable, type StreamCall } from "@etcd-ts/wire";
+import { type GrpcStatus, retainable, type StreamCall } from "@etcd-ts/wire";
 import { Broadcasts, type Listener, type SharingCounts } from "./broadcast.ts";
+import { bytesName } from "./bytes-name.ts";
 import { type ForwardParts, statusOf } from "./forward.ts";
+import { fragmentsOf } from "./fragments.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
+import { ProgressRounds, type ProgressWaiter } from "./progress-rounds.ts";
 
 /** The watch ID of responses that apply to no specific watch. */
 const noWatch = -1;
+/** How long the proxy looks for a member with a leader, before it ends the streams that require one. */
+const leaderSearchMs = 2_000;
+
+/** Dependencies of the proxy's Watch service. */
+export interface WatchProxyParts extends ForwardParts {
+  readonly namespace: Namespace;
+  readonly counts: SharingCounts;
+}
+
+/** The upstream watches and progress requests that the clients with one token share. */
+interface Upstream {
+  readonly client: EtcdClient;
+  readonly broadcasts: Broadcasts;
+  readonly progress: ProgressRounds;
+}
 
 /** Serves the watches of all clients. */
 export class WatchProxy {
-  readonly #parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts };
-  readonly #broadcasts = new WeakMap<Identity, Broadcasts>();
+  readonly #parts: WatchProxyParts;
+  readonly #upstreams = new WeakMap<Identity, Upstream>();
 
-  constructor(parts: ForwardParts & { readonly namespace: Namespace; readonly counts: SharingCounts }) {
+  constructor(parts: WatchProxyParts) {
     this.#parts = parts;
     parts.server.stream(services.Watch.Watch.path, (call) => this.#serve(call));
   }
 
   #serve(call: StreamCall): void {
-    const { identities, counts, namespace } = this.#parts;
-    const speaker = identities.of(call.metadata);
-    let broadcasts = this.#broadcasts.get(speaker);
-    if (broadcasts === undefined) {
-      broadcasts = new Broadcasts(speaker.client.watches, counts);
-      this.#broadcasts.set(speaker, broadcasts);
-    }
-    const stream = new ProxiedStream(call, { speaker, broadcasts, namespace });
+    const stream = new ProxiedStream(call, { ...this.#parts, ...this.#upstreamOf(call) });
     call.limitStalls();
     call.onMessage((message) => stream.receive(message));
     // As on a member, a half-close does not end the watches.
     call.onCancel(() => stream.close());
   }
+
+  #upstreamOf(call: StreamCall): Upstream {
+    const { identities, counts, clock } = this.#parts;
+    const identity = identities.of(call.metadata);
+    const { client } = identity;
+
+    const upstream = this.#upstreams.get(identity) ?? {
+      client,
+      broadcasts: new Broadcasts(client.watches, counts),
+      progress: new ProgressRounds(client.watches, clock),
+    };
+    this.#upstreams.set(identity, upstream);
+    return upstream;
+  }
 }
 
 /** One watch stream of a client, with the watches that were created on it. */
-class ProxiedStream {
+class ProxiedStream implements ProgressWaiter {
   readonly #call: StreamCall;
-  readonly #parts: { readonly speaker: Identity; readonly broadcasts: Broadcasts; readonly namespace: Namespace };
+  readonly #parts: WatchProxyParts & Upstream;
   readonly #listeners = new Map<number, Listener>();
   readonly #needsLeader: boolean;
+  /** The header of the latest read, for the cluster ID, member ID and term of responses. */
+  #header = emptyHeader;
   #nextId = 0;
   #isClosed = false;
+  /** The timer that ends the stream, unless its upstream watches resume at a member that has a leader. */
+  #leaderSearch: { cancel(): void } | undefined;
   /**
    * The tail of the queue of pending create requests. They run one at a time, because clients match the responses to their watches
    * by order.
    */
   #creating: Promise<void> = Promise.resolve();
 
-  constructor(call: StreamCall, parts: { speaker: Identity; broadcasts: Broadcasts; namespace: Namespace }) {
+  constructor(call: StreamCall, parts: WatchProxyParts & Upstream) {
     this.#call = call;
     this.#parts = parts;
     this.#needsLeader = call.metadata.get("hasleader") === "true";
@@ -72,75 +102,121 @@ class ProxiedStream {
       // The keys are views of the message, and are retained for the lifetime of the watch.
       request = WatchRequest.decode(retainable(message));
     } catch (error) {
-      this.close();
-      return this.#call.end(statusOf(error));
+      return this.#end(statusOf(error));
     }
-    const { createRequest, cancelRequest } = request;
+
+    const { createRequest, cancelRequest, progressRequest } = request;
     if (createRequest !== undefined) this.#creating = this.#creating.then(() => this.#create(createRequest));
     if (cancelRequest !== undefined) void this.#creating.then(() => this.#cancel(cancelRequest.watchId));
+    if (progressRequest !== undefined) void this.#creating.then(() => this.#requestProgress());
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#leaderSearch?.cancel();
     for (const listener of this.#listeners.values()) this.#parts.broadcasts.remove(listener);
     this.#listeners.clear();
+  }
+
+  offerProgress(revision: number): boolean {
+    const listeners = [...this.#listeners.values()];
+    if (!listeners.every((listener) => this.#parts.broadcasts.isAt(listener, revision))) return false;
+
+    for (const listener of listeners) listener.reportedRevision = revision;
+    this.#send({ header: this.#headerAt(revision), watchId: noWatch });
+    return true;
+  }
+
+  #requestProgress(): void {
+    // As in etcd, a stream without watches gets no response.
+    if (this.#listeners.size > 0) this.#parts.progress.request(this);
   }
 
   /** Creates a client's watch. It first reads the range, to check the client's permission and to learn the current revision. */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
-    const { speaker, namespace, broadcasts } = this.#parts;
+    const { client, namespace, broadcasts } = this.#parts;
     const { key, rangeEnd, startRevision } = wanted;
+
     try {
       // In a watch, an empty key means the smallest possible key.
-      const interval = namespace.rangeOf({ key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd });
-      const { header } = await speaker.client.call(services.KV.Range, { ...interval, countOnly: true, limit: 1 });
+      const own = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
+      const interval = namespace.rangeOf(own);
+      const { header = emptyHeader } = await client.call(services.KV.Range, { ...interval, countOnly: true, limit: 1 });
       if (this.#isClosed) return;
-      const watchId = wanted.watchId > 0 && !this.#listeners.has(wanted.watchId) ? wanted.watchId : this.#freeId();
-      const nextRevision = startRevision > 0 ? startRevision : (header?.revision ?? 0) + 1;
-      const request = { ...wanted, ...interval };
-      const listener = this.#listener({ request, watchId, nextRevision, header: header!, namespace });
+      this.#header = header;
+
+      const refusal = this.#refusalOf({ ...wanted, ...own });
+      if (refusal !== undefined) return this.#refuse(refusal);
+
+      const watchId = wanted.watchId === 0 ? this.#freeId() : wanted.watchId;
+      const nextRevision = startRevision > 0 ? startRevision : header.revision + 1;
+      const listener = this.#listener({ request: { ...wanted, ...interval }, watchId, nextRevision });
       this.#listeners.set(watchId, listener);
       this.#send({ header, watchId, created: true });
       broadcasts.add(listener);
     } catch (error) {
       const { code, message } = statusOf(error);
-      if (code === grpcCodes.unavailable) return this.#requestReconnect(message);
-      const cancelReason = formatStatus({ grpc: code as GrpcCode, text: message });
-      this.#send({ header: emptyHeader, watchId: noWatch, created: true, canceled: true, cancelReason });
+      if (code === grpcCodes.unavailable) this.#requestReconnect(message);
+      else this.#refuse(formatStatus({ grpc: code as GrpcCode, text: message }));
     }
   }
 
-  #listener(about: {
-    request: WatchCreateRequest;
-    watchId: number;
-    nextRevision: number;
-    header: ResponseHeader;
-    namespace: Namespace;
-  }): Listener {
-    const { request, watchId, nextRevision, namespace } = about;
-    const headerOf = (revision: number): ResponseHeader => ({ ...about.header, revision });
-    return {
+  /** Returns the reason with which a member would refuse the watch, if any. */
+  #refusalOf({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | undefined {
+    if (startRevision < 0) return wireErrors.compacted.text;
+    if (watchId !== 0 && this.#listeners.has(watchId)) return "mvcc: duplicate watch ID provided on the WatchStream";
+
+    const end = bytesName(rangeEnd);
+    const isEmpty = end !== "" && end !== "\0" && end <= bytesName(key);
+    return isEmpty ? "mvcc: watcher range is empty" : undefined;
+  }
+
+  #refuse(cancelReason: string): void {
+    this.#send({ header: this.#header, watchId: noWatch, created: true, canceled: true, cancelReason });
+  }
+
+  #listener(about: { request: WatchCreateRequest; watchId: number; nextRevision: number }): Listener {
+    const { request, watchId, nextRevision } = about;
+
+    const report = (revision: number, response: Partial<WatchResponse>): void => {
+      listener.reportedRevision = Math.max(listener.reportedRevision, revision);
+      this.#send({ ...response, header: this.#headerAt(revision), watchId });
+    };
+
+    const listener: Listener = {
       request,
       nextRevision,
-      tell: (events, revision) =>
-        this.#send({ header: headerOf(revision), watchId, events: ownEvents(events, namespace) }),
+      reportedRevision: this.#header.revision,
+      tell: (events, revision) => {
+        const own = ownEvents(events, this.#parts.namespace);
+        const pieces = request.fragment ? fragmentsOf(own) : [own];
+        for (const piece of pieces) report(revision, { events: piece, fragment: piece !== pieces.at(-1) });
+      },
       progress: (revision) => {
-        if (request.progressNotify) this.#send({ header: headerOf(revision), watchId });
+        if (request.progressNotify && revision >= listener.reportedRevision) report(revision, {});
       },
-      end: (error: EtcdError) => {
-        if (isStaleToken(error)) return this.#requestReconnect(`the proxy cannot resume the watch: ${error.message}`);
-        this.#drop(watchId);
-        const { grpc, message, compactRevision = 0 } = error;
-        const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
-        this.#send({ header: about.header, watchId, canceled: true, compactRevision, cancelReason });
-      },
+      end: (error) => this.#endWatch(watchId, error),
       interrupted: (error) => {
-        if (!this.#needsLeader || error?.code !== "noLeader" || this.#isClosed) return;
-        this.close();
-        this.#call.end(statusOf(error));
+        if (!this.#needsLeader || error?.code !== "noLeader") return;
+        this.#leaderSearch ??= this.#parts.clock.setTimer(leaderSearchMs, () => this.#end(statusOf(error)));
+      },
+      resumed: () => {
+        this.#leaderSearch?.cancel();
+        this.#leaderSearch = undefined;
       },
     };
+    return listener;
+  }
+
+  /** Cancels a client's watch because its upstream watch has ended. */
+  #endWatch(watchId: number, error: EtcdError): void {
+    if (isStaleToken(error)) return this.#requestReconnect(`the proxy cannot resume the watch: ${error.message}`);
+
+    this.#drop(watchId);
+    const { grpc, message, compactRevision = 0 } = error;
+    const cancelReason = compactRevision > 0 ? message : formatStatus({ grpc: grpc as GrpcCode, text: message });
+    this.#send({ header: this.#header, watchId, canceled: true, compactRevision, cancelReason });
   }
 
   /**
@@ -148,15 +224,19 @@ class ProxiedStream {
    * this error. They also log in again when they resume, which the proxy cannot do for them.
    */
   #requestReconnect(reason: string): void {
+    this.#end({ code: grpcCodes.unavailable, message: reason });
+  }
+
+  #end(status: GrpcStatus): void {
     if (this.#isClosed) return;
     this.close();
-    this.#call.end({ code: grpcCodes.unavailable, message: reason });
+    this.#call.end(status);
   }
 
   #cancel(watchId: number): void {
     const listener = this.#drop(watchId);
     if (listener === undefined) return;
-    this.#send({ header: { ...emptyHeader, revision: listener.nextRevision - 1 }, watchId, canceled: true });
+    this.#send({ header: this.#headerAt(listener.reportedRevision), watchId, canceled: true });
   }
 
   /** Removes a watch from the stream and from its broadcast, and returns it if it existed. */
@@ -170,6 +250,10 @@ class ProxiedStream {
   #freeId(): number {
     while (this.#listeners.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
+  }
+
+  #headerAt(revision: number): ResponseHeader {
+    return { ...this.#header, revision };
   }
 
   #send(response: Partial<WatchResponse>): void {

@@ -46,6 +46,11 @@ export class MessageStream<Request, Response> implements AsyncIterableIterator<R
     this.#reader = undefined;
   }
 
+  /** Fails the call with `unavailable` because its member makes no progress. Later calls prefer another member. */
+  leave(): void {
+    this.#call.leave(new EtcdError({ grpc: grpcCodes.unavailable, text: "the member does not respond" }));
+  }
+
   /** Resolves to the next response, or rejects with the EtcdError that ended the call. */
   next(): Promise<IteratorResult<Response, undefined>> {
     const value = this.#waiting.shift();

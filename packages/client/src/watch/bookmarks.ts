@@ -11,12 +11,14 @@ import type { Caller } from "../rpc/index.ts";
 const intervalMs = 60_000;
 const statusTimeoutMs = 5_000;
 
-/** Requests progress on one watch stream periodically, until it is stopped. */
+/** Requests progress on one watch stream, periodically and on demand, until it is stopped. */
 export class Bookmarks {
   readonly #caller: Caller;
   readonly #ask: () => void;
   readonly #endpoint: () => string | undefined;
   #timer: { cancel(): void } | undefined;
+  /** Whether the member's version is known to send progress in order with events. */
+  #support: "unknown" | "checking" | "ordered" | "unordered" = "unknown";
   #isStopped = false;
 
   constructor(
@@ -26,7 +28,14 @@ export class Bookmarks {
     this.#caller = caller;
     this.#ask = ask;
     this.#endpoint = endpoint;
-    this.#wait(() => void this.#begin());
+    this.#wait();
+  }
+
+  /** Requests progress now or, the first time, once the member's version is known. */
+  request(): void {
+    if (this.#isStopped) return;
+    if (this.#support === "ordered") this.#ask();
+    else if (this.#support === "unknown") void this.#checkSupport();
   }
 
   /** Stops sending progress requests on the stream. */
@@ -35,23 +44,27 @@ export class Bookmarks {
     this.#timer?.cancel();
   }
 
-  async #begin(): Promise<void> {
+  async #checkSupport(): Promise<void> {
     const endpoint = this.#endpoint();
+    if (endpoint === undefined) return;
+
+    this.#support = "checking";
     const options = { endpoint, timeoutMs: statusTimeoutMs };
-    const asking = endpoint === undefined ? undefined : this.#caller.call(services.Maintenance.Status, {}, options);
-    const status = await asking?.catch(() => undefined);
-    if (status === undefined) this.#wait(() => void this.#begin());
-    else if (sendsProgressInOrder(status.version)) this.#repeat();
+    const status = await this.#caller.call(services.Maintenance.Status, {}, options).catch(() => undefined);
+    if (status === undefined) {
+      this.#support = "unknown";
+      return;
+    }
+
+    this.#support = sendsProgressInOrder(status.version) ? "ordered" : "unordered";
+    this.request();
   }
 
-  #repeat(): void {
-    if (this.#isStopped) return;
-    this.#ask();
-    this.#wait(() => this.#repeat());
-  }
-
-  #wait(run: () => void): void {
-    if (!this.#isStopped) this.#timer = this.#caller.ports.clock.setTimer(intervalMs, run);
+  #wait(): void {
+    this.#timer = this.#caller.ports.clock.setTimer(intervalMs, () => {
+      if (this.#support !== "unordered") this.#wait();
+      this.request();
+    });
   }
 }
 

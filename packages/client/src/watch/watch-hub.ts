@@ -83,6 +83,15 @@ export class WatchHub {
     this.#timer = undefined;
   }
 
+  /**
+   * Requests progress on every open stream. For each response, advances the `nextRevision` of the watches that it covers,
+   * and then calls `done` with its revision, before any later event is delivered. There may be no response, so callers
+   * need a timeout. A later request replaces `done`.
+   */
+  requestProgress(done: (revision: number) => void): void {
+    for (const stream of this.#streams) stream.requestProgress(done);
+  }
+
   #place(subscription: Subscription): void {
     if (this.#current === undefined && this.#timer !== undefined) this.#waiting.add(subscription);
     else (this.#current ?? this.#open()).add(subscription);

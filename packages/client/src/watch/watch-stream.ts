@@ -26,6 +26,8 @@ export interface WatchStreamListener {
 /** Identifies one create request for a watch. A watch that is removed and added again gets a new `Placement`. */
 interface Placement {
   readonly subscription: Subscription;
+  /** The member's revision when it created the watch. */
+  createdRevision?: number | undefined;
 }
 
 /** A gRPC Watch stream that carries several watches, until it fails or is closed. */
@@ -44,6 +46,9 @@ export class WatchStream {
    * established later.
    */
   #bookmarked: Placement[] = [];
+  /** Number of progress requests without a response. Members drop or merge some. */
+  #unansweredCount = 0;
+  #onBookmark: ((revision: number) => void) | undefined;
   #isClosed = false;
 
   constructor(caller: Caller, listener: WatchStreamListener) {
@@ -61,6 +66,7 @@ export class WatchStream {
     this.#bookmarks = new Bookmarks(caller, {
       ask: () => {
         this.#bookmarked = [...this.#byId.values()];
+        this.#unansweredCount++;
         this.#call.send({ progressRequest: {} });
       },
       endpoint: () => this.#call.endpoint,
@@ -78,6 +84,12 @@ export class WatchStream {
     this.#call.send({ createRequest: { ...subscription.request, startRevision: subscription.nextRevision } });
     this.#placements.set(subscription, placement);
     this.#creating.push(placement);
+  }
+
+  /** Requests progress, and calls `done` with the revision of the next response. Replaces any previous callback. */
+  requestProgress(done: (revision: number) => void): void {
+    this.#onBookmark = done;
+    this.#bookmarks.request();
   }
 
   /** Cancels a watch, if it is on this stream. */
@@ -139,6 +151,7 @@ export class WatchStream {
     const { seen, isConfirmed } = subscription;
     subscription.watchId = watchId;
     subscription.isConfirmed = false;
+    placement.createdRevision = header?.revision;
     this.#byId.set(watchId, placement);
 
     if (header !== undefined && seen !== undefined && isOtherCluster(header, seen)) {
@@ -157,12 +170,23 @@ export class WatchStream {
   }
 
   #bookmark(header: WatchResponse["header"]): void {
+    const revision = header?.revision ?? 0;
+    // If several requests are open, this response may belong to an earlier one, and so predate a watch. Only a revision
+    // above the one at which the watch was created rules that out.
+    const mayBeLate = this.#unansweredCount > 1;
+    this.#unansweredCount = Math.max(0, this.#unansweredCount - 1);
+
     for (const placement of this.#bookmarked.splice(0)) {
-      const { subscription } = placement;
+      const { subscription, createdRevision = 0 } = placement;
       if (!this.#isCurrent(placement) || subscription.partial.length > 0) continue;
+      if (mayBeLate && revision <= createdRevision) continue;
       subscription.observe(header);
-      subscription.nextRevision = Math.max(subscription.nextRevision, (header?.revision ?? 0) + 1);
+      subscription.nextRevision = Math.max(subscription.nextRevision, revision + 1);
     }
+
+    const done = this.#onBookmark;
+    this.#onBookmark = undefined;
+    done?.(revision);
   }
 }
 
