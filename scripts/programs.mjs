@@ -58,10 +58,12 @@ export const programs = {
     day: compiled("bench/dist/day/main.js"),
     // [--keys N] [--leased N]
     delete: compiled("bench/dist/store/large-delete.js"),
-    // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]
-    failover: compiled("bench/dist/failover.js"),
+    // [--kills N] [--freezes N] [--partitions N] [--etcd BINARY] [--go-writers BINARY] [--exec BINARY]
+    failover: isolated("bench/dist/failover/main.js"),
     // [--kine BINARY] [--only NAME,…] [--seconds N] [--rounds N] [--megabytes N] [--exec BINARY]
     journal: compiled("bench/dist/journal/main.js"),
+    // [--kills N] [--freezes N] [--restarts N] [--etcd BINARY] [--exec BINARY]
+    "leader-failover": compiled("bench/dist/leader-failover.js"),
     overload: compiled("bench/dist/overload/main.js"),
     // [--etcd BINARY] [--only SECTION,…] [--rounds N] [--scale X] [--page FILE]
     page: compiled("bench/dist/performance-page/main.js"),

@@ -1,4 +1,5 @@
 export { useTestCredentials } from "./backup/index.ts";
+export { type Arena, openArena } from "./chaos/index.ts";
 export {
   Bystander,
   type BystanderReport,
@@ -42,4 +43,5 @@ export {
 } from "./harness/index.ts";
 export { ApiServer } from "./kubernetes/index.ts";
 export { makeCa, makeCert } from "./process/index.ts";
+export { startProxy } from "./proxy/index.ts";
 export { openMinio } from "./witness/index.ts";

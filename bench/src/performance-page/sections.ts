@@ -2,7 +2,7 @@
 import { measureBigStore } from "../big-store.ts";
 import { brief, comparisonTable, markdownTable } from "../comparison.ts";
 import { countsTable, nodeLeaseLoad, ordinaryLoad, runDays, summaryOf } from "../day/index.ts";
-import { type FailoverResult, measureFailover } from "../failover.ts";
+import { type FailoverResult, measureFailover } from "../leader-failover.ts";
 import { loads } from "../loads.ts";
 import { fullEffort, measureLoad } from "../main.ts";
 import { onQuietHost } from "../quiet-host.ts";

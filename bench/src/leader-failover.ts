@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- failover`: measures what clients of the surviving members experience when the leader of a three-member cluster
- * is killed or frozen, and during rolling restarts. The clients never retry. See bench/README.md.
+ * `npm run bench -- leader-failover`: measures what clients of the surviving members experience when the leader of three
+ * members is killed or frozen, and during rolling restarts. The clients never retry. See bench/README.md.
  */
 import {
   isInstalled,
@@ -99,7 +99,8 @@ function printRows(server: string, results: readonly FailoverResult[]): void {
   }
 }
 
-function totalOf(counts: readonly WriteCounts[]): WriteCounts {
+/** Adds up the outcomes of several events. */
+export function totalOf(counts: readonly WriteCounts[]): WriteCounts {
   const sum = (field: "acknowledged" | "appliedTwice" | "lost") => counts.reduce((total, one) => total + one[field], 0);
   return {
     acknowledged: sum("acknowledged"),

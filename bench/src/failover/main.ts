@@ -1,0 +1,176 @@
+/**
+ * `npm run bench -- failover`: measures what clients with all endpoints experience when any member of three is killed,
+ * frozen or partitioned. See bench/README.md.
+ */
+import { loadavg } from "node:os";
+import {
+  type Arena,
+  bin,
+  type ClusterMember,
+  EtcdClient,
+  eventually,
+  isInstalled,
+  numberOption,
+  openArena,
+  ProcessCluster,
+  parseOptions,
+  startProxy,
+  textOption,
+  type WriteCounts,
+} from "@etcd-ts/test";
+import { markdownTable } from "../comparison.ts";
+import { totalOf } from "../leader-failover.ts";
+import { median } from "../median.ts";
+import { type Fault, faults, writeThroughFailure } from "./failure-event.ts";
+import { goWriter, ourWriter, type Writer } from "./writers.ts";
+
+/** A kind of client, which is a row of the table for each fault. */
+interface ClientKind {
+  readonly title: string;
+  /** Whether its writes are resent under request IDs, so that none may fail. */
+  readonly isResent: boolean;
+  /** Opens a client. The victim's endpoint comes first. */
+  open(endpoints: readonly string[]): Writer;
+}
+
+/** The outcome of one kind of client's writes in each event of one fault. */
+interface Row {
+  readonly fault: Fault;
+  readonly kind: ClientKind;
+  readonly events: WriteCounts[];
+}
+
+interface Settings {
+  readonly counts: Readonly<Record<Fault, number>>;
+  readonly arena: Arena;
+  /** The program that `bench/go-writers` builds, if it is installed. */
+  readonly goWriters: string | undefined;
+}
+
+/** Runs the benchmark and prints its table. Returns 1 if a resent write failed, or any write was lost or applied twice. */
+export async function main(args: readonly string[]): Promise<number> {
+  const options = parseOptions(args, ["exec", "etcd", "go-writers", "arena", ...faults]);
+  const countOf = (fault: Fault) => numberOption(options, fault, 20);
+  const settings = {
+    counts: { kills: countOf("kills"), freezes: countOf("freezes"), partitions: countOf("partitions") },
+    arena: openArena(textOption(options, "arena", "simulated")),
+    goWriters: ifInstalled(textOption(options, "go-writers", "go-writers"), "-help"),
+  };
+  const etcd = ifInstalled(textOption(options, "etcd", "etcd"), "--version");
+
+  const rows = [
+    ...(await measureOurs(textOption(options, "exec", bin("etcd")), settings)),
+    ...(etcd === undefined ? [] : await measureEtcd(etcd, settings)),
+  ];
+  printTable(rows.filter(({ events }) => events.length > 0));
+
+  const { lost, appliedTwice } = totalOf(rows.flatMap(({ events }) => events));
+  const { errors } = totalOf(rows.flatMap(({ kind, events }) => (kind.isResent ? events : [])));
+  for (const error of new Set(errors)) console.log(`a write with a request ID failed: ${error}`);
+  return errors.length + appliedTwice + lost === 0 ? 0 : 1;
+}
+
+function ifInstalled(program: string, argument: string): string | undefined {
+  if (isInstalled(program, argument)) return program;
+  console.log(`${program}: missing, left out`);
+  return undefined;
+}
+
+async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
+  const { goWriters, arena } = settings;
+  const cluster = await ProcessCluster.start(3, { binary, place: (name) => arena.place(name) });
+  const proxy = await startProxy(["--endpoints", cluster.endpoints]);
+
+  const kinds: ClientKind[] = [{ title: "etcd-ts client, etcd-ts", isResent: true, open: ourWriter }];
+  if (goWriters !== undefined)
+    kinds.push(
+      { title: "Go client, gRPC proxy, etcd-ts", isResent: true, open: () => goWriter(goWriters, [proxy.endpoint]) },
+      { title: "Go client, etcd-ts", isResent: false, open: (endpoints) => goWriter(goWriters, endpoints) },
+    );
+
+  try {
+    return await runEvents(cluster, { settings, kinds, chooseVictim: () => memberBehind(proxy.endpoint, cluster) });
+  } finally {
+    await proxy.stop();
+    await cluster.stop();
+  }
+}
+
+async function measureEtcd(binary: string, settings: Settings): Promise<Row[]> {
+  const { goWriters, arena } = settings;
+  if (goWriters === undefined) return [];
+
+  // Without namespaces, only members that run on Node can be partitioned.
+  const counts = { ...settings.counts, ...(arena.kind !== "namespaces" && { partitions: 0 }) };
+  const kinds: ClientKind[] = [
+    { title: "Go client, etcd", isResent: false, open: (endpoints) => goWriter(goWriters, endpoints) },
+  ];
+
+  const cluster = await ProcessCluster.start(3, { binary, place: (name) => arena.place(name) });
+  const chooseVictim = async (event: number) => cluster.members[event % cluster.members.length]!;
+  try {
+    return await runEvents(cluster, { settings: { ...settings, counts }, kinds, chooseVictim });
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Returns the member that a proxy uses at the moment. */
+async function memberBehind(proxyEndpoint: string, cluster: ProcessCluster): Promise<ClusterMember> {
+  const proxied = new EtcdClient(proxyEndpoint);
+  const idOf = async (client: EtcdClient): Promise<string> =>
+    (await eventually("a member reports its ID", () => client.call("Maintenance.Status", {}))).header.memberId;
+
+  const [wanted, ...ids] = await Promise.all([proxied, ...cluster.members.map(({ client }) => client)].map(idOf));
+  proxied.close();
+  return cluster.members[ids.indexOf(wanted!)]!;
+}
+
+interface Series {
+  readonly settings: Settings;
+  readonly kinds: readonly ClientKind[];
+  chooseVictim(event: number): Promise<ClusterMember>;
+}
+
+/** Runs the events of every fault. The victim is the leader in every third event, as a random member would be. */
+async function runEvents(cluster: ProcessCluster, { settings, kinds, chooseVictim }: Series): Promise<Row[]> {
+  const rows: Row[] = [];
+
+  for (const fault of faults) {
+    const ofFault = kinds.map((kind): Row => ({ fault, kind, events: [] }));
+    rows.push(...ofFault);
+
+    for (let event = 0; event < settings.counts[fault]; event++) {
+      const victim = await chooseVictim(event);
+      const others = cluster.members.filter((member) => member !== victim);
+      if (event % 3 === 0) await cluster.lead(victim);
+      else if ((await cluster.leader()) === victim) await cluster.lead(others[0]!);
+
+      const writers = kinds.map((kind) => kind.open([victim, ...others].map(({ endpoint }) => endpoint)));
+      const outcomes = await writeThroughFailure({ cluster, victim, fault, network: settings.arena }, writers);
+      for (const writer of writers) writer.close();
+
+      ofFault.forEach(({ events }, index) => void events.push(outcomes[index]!));
+      const brief = outcomes.map(({ errors, slowestMs }) => `${errors.length} failed, ${secondsOf(slowestMs)} s`);
+      console.error(`${fault} ${event + 1}, load average ${loadavg()[0]!.toFixed(1)}: ${brief.join("; ")}`);
+    }
+  }
+  return rows;
+}
+
+function printTable(rows: readonly Row[]): void {
+  const head = ["events", "client and server", "writes", "failed", "applied twice", "lost"];
+  const byFault = rows.toSorted((left, right) => faults.indexOf(left.fault) - faults.indexOf(right.fault));
+
+  const lines = byFault.map(({ fault, kind, events }) => {
+    const { acknowledged, errors, appliedTwice, lost, slowestMs } = totalOf(events);
+    const counts = [acknowledged + errors.length, errors.length, appliedTwice, lost].map(String);
+    const latencies = [median(events.map((event) => event.slowestMs))!, slowestMs].map(secondsOf);
+    return [`${events.length} ${fault}`, kind.title, ...counts, ...latencies];
+  });
+  console.log(markdownTable([...head, "slowest write, median event (s)", "worst event (s)"], lines));
+}
+
+function secondsOf(durationMs: number): string {
+  return (durationMs / 1000).toFixed(2);
+}
