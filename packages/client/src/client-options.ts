@@ -40,6 +40,11 @@ export interface EtcdClientOptions {
   /** Whether to also ping a connection without open calls. Default: false, because a member closes it after a few such pings. */
   readonly keepaliveWithoutCalls?: boolean;
   /**
+   * Whether writes carry request IDs where the cluster supports them. A write is then sent to another member if its own fails or
+   * is silent for 1.5 s, and is still applied at most once. Default: true.
+   */
+  readonly requestIds?: boolean;
+  /**
    * Called once for each likely mistake, such as an option that has no effect, and for a failed release of a lock. By default,
    * only the mistakes are reported, with `process.emitWarning`.
    */
@@ -90,6 +95,10 @@ const checkPorts = optionsCheck({
     checkFunction(value, name);
     return value as ClientPorts["random"];
   },
+  randomId: (value, name) => {
+    checkFunction(value, name);
+    return value as () => string;
+  },
 });
 
 /** Checks credentials and copies them. Returns undefined if all fields are undefined, as with unset environment variables. */
@@ -124,6 +133,7 @@ const checkFields = optionsCheck(
     keepaliveIntervalMs: checkLimit,
     keepaliveTimeoutMs: checkLimit,
     keepaliveWithoutCalls: checkBoolean,
+    requestIds: checkBoolean,
     onWarning: (value, name) => {
       checkFunction(value, name);
       return value as (message: string) => void;

@@ -151,6 +151,7 @@ function createCaller(given: EtcdClientOptions): Caller {
     keepaliveIntervalMs: options.keepaliveIntervalMs ?? 10_000,
     keepaliveTimeoutMs: options.keepaliveTimeoutMs ?? 5_000,
     keepaliveWithoutCalls: options.keepaliveWithoutCalls ?? false,
+    requestIds: options.requestIds ?? true,
   };
   return new Caller(settings, { ...nodePorts(tls), ...ports });
 }

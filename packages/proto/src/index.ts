@@ -56,3 +56,4 @@ export {
   withoutValue,
   wrapInternalRequest,
 } from "./raw/index.ts";
+export { requestMetadata } from "./request-metadata.ts";

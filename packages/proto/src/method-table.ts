@@ -22,6 +22,8 @@ export interface MethodRules {
   readonly isReadOnly: boolean;
   /** The retry policy after a member fails: `repeat` the call at another member, `resume` the stream there, or `never` retry. */
   readonly retry: "never" | "repeat" | "resume";
+  /** Set if a call may carry a request ID, with which it can be sent again and still takes effect at most once. */
+  readonly takesRequestId?: true;
   /** Set if every call of the method releases a resource. Such methods are exempt from rate limits. */
   readonly isRelease?: true;
   /** Set if etcd added the method after 3.4. */
@@ -54,6 +56,7 @@ export type ServiceName = keyof Services;
 
 const reads = { isReadOnly: true, retry: "repeat" } as const;
 const writes = { isReadOnly: false, retry: "never" } as const;
+const named = { takesRequestId: true } as const;
 const forwarded = { isForwarded: true } as const;
 
 const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodRules> } = {
@@ -74,9 +77,9 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       allowsLocalLogin: true,
       endsByItself: true,
     },
-    Put: { permission: "handler", kind: "write", ...writes },
-    DeleteRange: { permission: "handler", kind: "write", ...writes, isRelease: true },
-    Txn: { permission: "handler", kind: "write", ...writes },
+    Put: { permission: "handler", kind: "write", ...writes, ...named },
+    DeleteRange: { permission: "handler", kind: "write", ...writes, ...named, isRelease: true },
+    Txn: { permission: "handler", kind: "write", ...writes, ...named },
     Compact: { permission: "root", kind: "admin", ...writes, isProposedWithoutUser: true, ...forwarded },
   },
   Watch: {
@@ -87,11 +90,20 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
       permission: "user",
       kind: "write",
       ...writes,
+      ...named,
       retry: "repeat",
       isProposedWithoutUser: true,
       ...forwarded,
     },
-    LeaseRevoke: { permission: "user", kind: "write", ...writes, retry: "repeat", isRelease: true, ...forwarded },
+    LeaseRevoke: {
+      permission: "user",
+      kind: "write",
+      ...writes,
+      ...named,
+      retry: "repeat",
+      isRelease: true,
+      ...forwarded,
+    },
     LeaseKeepAlive: { permission: "handler", kind: "keepAlive", ...writes, retry: "resume" },
     LeaseTimeToLive: { permission: "user", kind: "read", ...reads },
     LeaseLeases: { permission: "user", kind: "read", ...reads, ...forwarded },
@@ -179,6 +191,9 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
   Replica: {
     Status: { permission: "user", kind: "status", ...reads },
     Promote: { permission: "root", kind: "admin", ...writes },
+  },
+  Requests: {
+    Position: { permission: "open", kind: "health", ...reads },
   },
   Witness: {
     Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true },

@@ -1,4 +1,5 @@
 /** The Node.js implementation of the client's ports: sockets, TLS, the clock and the random source. */
+import { randomUUID } from "node:crypto";
 import { NodeClock, SocketTransport, TlsDialer } from "@etcd-ts/wire/node";
 import type { ClientPorts } from "../ports/index.ts";
 
@@ -16,7 +17,8 @@ export interface TlsOptions {
   readonly insecureSkipVerify?: boolean;
 }
 
-/** Returns the default ports: real sockets, the system clock and `Math.random`. */
+/** Returns the default ports: real sockets, the system clock and Node's random sources. */
 export function nodePorts(tls: TlsOptions = {}): ClientPorts {
-  return { clock: new NodeClock(), transport: new SocketTransport(new TlsDialer(tls)), random: Math.random };
+  const transport = new SocketTransport(new TlsDialer(tls));
+  return { clock: new NodeClock(), transport, random: Math.random, randomId: randomUUID };
 }

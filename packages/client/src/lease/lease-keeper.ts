@@ -105,7 +105,7 @@ export class LeaseKeeper implements LeaseKeeping {
     this.#caller.warnings.checkUnused(options, callUsage("lease", checkLeaseOptions.names));
 
     const { clock } = this.#caller.ports;
-    // The TTL counts from the start of the attempt that succeeded, because earlier, failed attempts may have taken long.
+    // The TTL counts from the first attempt that may have granted the lease, because earlier, failed attempts may have taken long.
     let grantedMs = clock.nowMs();
     const request = { ttl: checkCount(ttlSeconds, "ttlSeconds"), id: checkLeaseOptions(options).id ?? 0n };
     const { id, ttl } = await this.#caller.call(LeaseGrant, request, options, () => {

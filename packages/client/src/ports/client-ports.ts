@@ -36,5 +36,7 @@ export interface ClientPorts {
   readonly transport: Transport;
   /** Returns a random number in [0, 1), like `Math.random`. */
   readonly random: () => number;
+  /** Returns a UUID from a secure random source, like `crypto.randomUUID`. Without it, writes carry no request IDs. */
+  readonly randomId?: () => string;
   readonly clockJumps?: ClockJumps;
 }

@@ -1,5 +1,5 @@
 /** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
-import { grpcCodes, type MethodInfo, services } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata, services } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import type { Warnings } from "../arguments/index.ts";
 import type { ClientPorts, Target } from "../ports/index.ts";
@@ -10,6 +10,7 @@ import { Credentials, type Identity } from "./credentials.ts";
 import { EtcdError, throwAtCaller } from "./etcd-error.ts";
 import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
+import { NamedWrite } from "./named-write.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
@@ -25,6 +26,8 @@ export interface CallerOptions extends ConnectionSettings {
   readonly identity: Identity | undefined;
   /** How long a call without a deadline is retried while no member is available. */
   readonly retryTimeoutMs: number;
+  /** Whether writes carry request IDs where the cluster honours them. */
+  readonly requestIds: boolean;
   readonly warnings: Warnings;
 }
 
@@ -91,7 +94,7 @@ export class Caller {
     this.#context.pool.retarget(endpoints.map((endpoint) => this.#targetOf(endpoint)));
   }
 
-  /** Calls a unary method; rejects with an EtcdError. `onSend` is called before each attempt that reaches a member. */
+  /** Calls a unary method; rejects with an EtcdError. `UnaryRequest` describes `onSend`. */
   call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Partial<Request>,
@@ -103,8 +106,19 @@ export class Caller {
       const options = checkCallOptions(given);
       const message = method.request.encode(method.request.create(request));
       const only = this.#only(options);
-      new UnaryCall(this.#context, { method, message, options, only, resolve, reject, onSend }).start();
+      const call = { method, message, options, only, resolve, reject, onSend };
+
+      const { randomId } = this.ports;
+      const isNamed = randomId !== undefined && this.#takesRequestId(method.path, options);
+      (isNamed ? new NamedWrite(this.#context, call, randomId) : new UnaryCall(this.#context, call)).start();
     }).catch(throwAtCaller);
+  }
+
+  /** Returns whether the client gives a call a request ID. It does not if the call is bound to one member, or has its own ID. */
+  #takesRequestId(path: string, { endpoint, metadata }: CallOptions): boolean {
+    if (!this.#options.requestIds || endpoint !== undefined || methodRulesOf(path).takesRequestId !== true)
+      return false;
+    return metadata === undefined || !Object.keys(metadata).some((name) => name.toLowerCase() === requestMetadata.id);
   }
 
   /**

@@ -91,6 +91,12 @@ export class ConnectionPool {
     if (this.#connections[0] === connection) this.#rotate(1);
   }
 
+  /** Makes a member the preferred one. */
+  prefer(connection: Connection): void {
+    const index = this.#connections.indexOf(connection);
+    if (index > 0) this.#rotate(index);
+  }
+
   /** Records the header of a response in `lastSeen`, if it has one with a revision. */
   observe(response: unknown): void {
     const { header } = response as { readonly header?: HistoryPoint };
@@ -154,7 +160,7 @@ export class ConnectionPool {
           if (isFound) return;
           isFound = true;
           timer?.cancel();
-          this.#prefer(candidate);
+          this.prefer(candidate);
           resolve(candidate);
         }, lose);
         timer = this.#ports.clock.setTimer(staggerMs, tryNext);
@@ -163,10 +169,5 @@ export class ConnectionPool {
       if (candidates.length === 0) reject(new EtcdError({ grpc: 14, text: "there is no address available" }));
       else tryNext();
     });
-  }
-
-  #prefer(connection: Connection): void {
-    const index = this.#connections.indexOf(connection);
-    if (index > 0) this.#rotate(index);
   }
 }

@@ -5,6 +5,7 @@
  * A simple token ends in the Raft index of its login, and Go's etcd waits for that index before it checks the token. A restore resets
  * the index, so requests with an older token hang instead of being rejected. `recheck` detects that.
  */
+import { requestMetadata } from "@etcd-ts/proto";
 import { Metadata } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
@@ -13,6 +14,12 @@ import { isTransient } from "./retry-rules.ts";
 
 /** A user name and password, or an auth token that was obtained elsewhere. */
 export type Identity = { readonly username: string; readonly password: string } | { readonly token: string };
+
+/** The metadata that every attempt of a write shares: its request ID, and a log position from before the first attempt. */
+export interface RequestName {
+  readonly id: string;
+  readonly position: string;
+}
 
 /** Exchanges a user name and password for a token. Resolves to undefined if authentication is disabled. */
 export type Authenticate = (username: string, password: string) => Promise<string | undefined>;
@@ -101,12 +108,18 @@ export class Credentials {
   }
 
   /** Returns the gRPC metadata of a call, or undefined if there is none. */
-  metadataOf({ requireLeader, metadata }: CallOptions): Metadata | undefined {
-    if (this.#token === undefined && requireLeader !== true && metadata === undefined) return undefined;
-    const entries = Object.entries(metadata ?? {});
-    if (this.#token !== undefined) entries.push(["token", this.#token]);
-    if (requireLeader === true) entries.push(["hasleader", "true"]);
-    return Metadata.of(entries);
+  metadataOf({ requireLeader, metadata }: CallOptions, name?: RequestName): Metadata | undefined {
+    const hasEntries = this.#token !== undefined || requireLeader === true || metadata !== undefined;
+    if (!hasEntries && name === undefined) return undefined;
+
+    const all = metadata === undefined ? new Metadata() : Metadata.of(Object.entries(metadata));
+    if (this.#token !== undefined) all.add("token", this.#token);
+    if (requireLeader === true) all.add("hasleader", "true");
+    if (name !== undefined) {
+      all.addWire(requestMetadata.position, name.position);
+      all.addWire(requestMetadata.id, name.id);
+    }
+    return all;
   }
 }
 

@@ -2,7 +2,7 @@
  * The error class for failed calls, watches and leases. etcd's own errors are identified by their exact message,
  * because gRPC status codes alone are ambiguous. All other errors are named after their gRPC status code.
  */
-import { type EtcdErrorCode, errorCodeOfText, grpcCodeNames, type grpcCodes } from "@etcd-ts/proto";
+import { type EtcdErrorCode, errorCodeOfText, grpcCodeNames, type grpcCodes, wireErrors } from "@etcd-ts/proto";
 
 /** A machine-readable error name: an etcd error such as `compacted`, or a gRPC status such as `unavailable`. */
 export type ErrorCode = EtcdErrorCode | keyof typeof grpcCodes;
@@ -58,6 +58,7 @@ function codeOf({ grpc, text }: { readonly grpc: number; readonly text: string }
   if (known === "contextCanceled") return "canceled";
   if (known === "contextDeadlineExceeded") return "deadlineExceeded";
   if (known !== undefined) return known;
+  if (text.startsWith(wireErrors.requestResultLost.text)) return "requestResultLost";
   const name = grpcCodeNames[grpc] ?? "Unknown";
   return (name === "OK" ? "ok" : `${name.charAt(0).toLowerCase()}${name.slice(1)}`) as ErrorCode;
 }

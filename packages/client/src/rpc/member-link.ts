@@ -16,6 +16,7 @@ import {
   type GrpcClientOptions,
   type WireClock,
 } from "@etcd-ts/wire";
+import { LogPosition } from "./log-position.ts";
 
 /** How long the member may send nothing after a request, before the link sends a health check. */
 const probeDelayMs = 500;
@@ -34,6 +35,8 @@ export interface MemberLinkOptions extends GrpcClientOptions {
 export class MemberLink extends GrpcClient {
   /** Callbacks that move in-flight calls to another member or, for writes, limit their wait. `failOver` runs them. */
   readonly movable = new Set<() => void>();
+  /** Whether the member honours request IDs, and the log position to send with them. */
+  readonly position: LogPosition;
   readonly #stream: ByteStream;
   readonly #clock: WireClock;
   readonly #onUnresponsive: () => void;
@@ -49,6 +52,7 @@ export class MemberLink extends GrpcClient {
     // If the stream has no `setRef`, it cannot keep the process alive until a deadline, so the timers must stay referenced to do that.
     const clock = stream.setRef === undefined ? options.clock : withoutRef(options.clock);
     super(stream, { ...options, clock });
+    this.position = new LogPosition(this, clock);
     this.#stream = stream;
     this.#clock = clock;
     this.#onConnected = options.onConnected;

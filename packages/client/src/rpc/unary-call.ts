@@ -1,10 +1,10 @@
 /** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
-import { grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
-import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
+import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
+import type { ClientCall, Metadata, UnaryResult, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
-import type { Credentials } from "./credentials.ts";
+import type { Credentials, RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
 import type { MemberLink } from "./member-link.ts";
 import { isMovable, remedyFor } from "./retry-rules.ts";
@@ -32,8 +32,21 @@ export interface UnaryRequest<Response> {
   readonly only: Connection | undefined;
   readonly resolve: (response: Response) => void;
   readonly reject: (error: unknown) => void;
-  /** Called before each attempt that reaches a member. */
+  /** Called before each attempt that reaches a member, unless an earlier attempt with the same request ID may take effect. */
   readonly onSend?: (() => void) | undefined;
+}
+
+/** A write with a request ID, as seen by the calls that are its attempts. It gets their outcomes instead of `resolve` and `reject`. */
+export interface Naming<Response> {
+  /**
+   * Returns the name to send to a member, undefined to send none, or an error if the request must not go to that member. `position`
+   * is undefined if the member does not honour request IDs.
+   */
+  nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
+  /** Reports that the request was applied with an error, which no other attempt can change. The call then handles that error. */
+  onFinalError(call: UnaryCall<Response>): void;
+  onSuccess(call: UnaryCall<Response>, response: Response): void;
+  onFailure(call: UnaryCall<Response>, error: EtcdError): void;
 }
 
 const backoffMinMs = 25;
@@ -53,8 +66,17 @@ const blockedMs = 1_000;
 
 /** An in-flight unary call, including its retries. */
 export class UnaryCall<Response> {
+  /** The connection that the call has chosen last. */
+  connection: Connection | undefined;
+  /** Whether a member may have processed the request that was sent last. */
+  mayBeProcessed = false;
+  /** Whether the call has ended through its signal, its deadline, or the closing of the client. */
+  isCancelled = false;
   readonly #context: CallContext;
   readonly #request: UnaryRequest<Response>;
+  readonly #naming: Naming<Response> | undefined;
+  /** Whether the request that was sent last had a request ID. */
+  #isNamed = false;
   /** The deadline of the call; `Infinity` without a timeout. */
   readonly #dueMs: number;
   /** The time from which `retryTimeoutMs` counts. */
@@ -78,40 +100,71 @@ export class UnaryCall<Response> {
     this.cancel(cancelled(signal));
   };
 
-  constructor(context: CallContext, request: UnaryRequest<Response>) {
+  constructor(context: CallContext, request: UnaryRequest<Response>, naming?: Naming<Response>) {
     this.#context = context;
+    this.#naming = naming;
     this.#request = request;
     const { timeoutMs } = request.options;
     this.#startedMs = context.clock.nowMs();
     this.#dueMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : this.#startedMs + timeoutMs;
   }
 
-  /** Makes the first attempt, unless the signal has aborted already. */
-  start(): void {
+  /** Whether the request is at a member, and awaits its response. */
+  get isInFlight(): boolean {
+    return this.#sent !== undefined;
+  }
+
+  /** Makes the first attempt after `delayMs`, unless the signal has aborted already. */
+  start(delayMs = 0): void {
     const { signal } = this.#request.options;
-    if (signal?.aborted === true) return this.#request.reject(cancelled(signal));
+    if (signal?.aborted === true) return this.cancel(cancelled(signal));
     signal?.addEventListener("abort", this.#onAbort);
     this.#context.underWay.add(this);
-    this.#attempt();
+
+    if (delayMs > 0) this.#attemptAfter(delayMs);
+    else this.#attempt();
   }
 
   /** Cancels the call and rejects with the given error. */
   cancel(error: EtcdError): void {
+    this.isCancelled = true;
+    this.#end(error);
+  }
+
+  /** Cancels the call without reporting an outcome. */
+  abandon(): void {
+    if (this.#settle()) this.#wireCall?.cancel();
+  }
+
+  #end(error: EtcdError): void {
     if (!this.#settle()) return;
     this.#wireCall?.cancel();
-    this.#request.reject(error);
+    this.#reject(error);
+  }
+
+  #reject(error: EtcdError): void {
+    if (this.#naming === undefined) this.#request.reject(error);
+    else this.#naming.onFailure(this, error);
   }
 
   #attempt(): void {
     if (this.#isSettled) return;
     this.#attemptCount++;
+    this.mayBeProcessed = false;
     const { pool, credentials } = this.#context;
     const connection = this.#request.only ?? pool.preferred;
-    if (connection?.client !== undefined && !credentials.needsToken) this.#send(connection);
+    const link = connection?.client;
+    const isReady = link !== undefined && !credentials.needsToken && this.#positionWait(link) === undefined;
+    if (isReady) this.#send(connection!);
     else void this.#prepare(connection);
   }
 
-  /** Connects to a member and obtains a token, as needed, within the call's deadline. */
+  /** Returns a promise if the call needs a log position that the link does not have yet (`LogPosition.prepare`). */
+  #positionWait(link: MemberLink): Promise<boolean> | undefined {
+    return this.#naming === undefined ? undefined : link.position.prepare(this.#context.clock.nowMs());
+  }
+
+  /** Connects to a member and obtains a token and a log position, as needed, within the call's deadline. */
   async #prepare(connection: Connection | undefined): Promise<void> {
     const { pool, credentials, clock } = this.#context;
     if (this.#dueMs !== Number.POSITIVE_INFINITY) {
@@ -120,9 +173,16 @@ export class UnaryCall<Response> {
     try {
       if (credentials.needsToken) await credentials.renew(credentials.token);
       const found = connection ?? (await pool.find());
-      await found.open();
+      this.connection = found;
+      const positionWait = this.#positionWait(await found.open());
+      const isSilent = positionWait !== undefined && !(await positionWait);
       this.#timer?.cancel();
-      if (!this.#isSettled) this.#send(found);
+      if (this.#isSettled) return;
+
+      // Nothing has been sent to a member that does not even report its position, so each other member can be tried once.
+      if (!isSilent || this.#attemptCount >= pool.size) return this.#send(found);
+      pool.avoid(found);
+      this.#attempt();
     } catch (error) {
       this.#timer?.cancel();
       if (this.#isSettled) return;
@@ -144,9 +204,15 @@ export class UnaryCall<Response> {
     const timeoutMs = this.#dueMs === Number.POSITIVE_INFINITY ? undefined : this.#dueMs - clock.nowMs();
     if (timeoutMs !== undefined && timeoutMs <= 0) return this.#expire();
 
+    this.connection = connection;
+    const name = this.#naming?.nameFor(this, client.position.value);
+    if (name instanceof EtcdError) return this.#end(name);
+    if (this.#naming === undefined) this.#request.onSend?.();
+    this.#isNamed = name !== undefined;
+    this.mayBeProcessed = true;
+
     const token = credentials.token;
-    const metadata = credentials.metadataOf(options);
-    this.#request.onSend?.();
+    const metadata = credentials.metadataOf(options, name);
 
     const sent = { connection, link: client, atMs: clock.nowMs() };
     this.#sent = sent;
@@ -154,6 +220,7 @@ export class UnaryCall<Response> {
       if (this.#sent !== sent) return;
       this.#endAttempt();
       if (result.ok) return this.#succeed(result.message);
+      this.#noteFailure(result);
       const { isUnprocessed } = result;
       this.#fail(errorOf(result, target.url), { isUnprocessed, connection, token, sentMs: sent.atMs });
     });
@@ -165,11 +232,20 @@ export class UnaryCall<Response> {
     if (this.#hasMoved) return;
 
     this.#onMove = () => {
-      if (!isMovable(method.path)) return this.#limitWait();
+      if (this.#isNamed || !isMovable(method.path)) return this.#limitWait();
       this.#hasMoved = true;
       this.#repeat();
     };
     client.movable.add(this.#onMove);
+  }
+
+  /** Records what a failed attempt says about the effect of the request. */
+  #noteFailure({ isUnprocessed, trailers }: Extract<UnaryResult, { ok: false }>): void {
+    if (isUnprocessed) this.mayBeProcessed = false;
+    if (!this.#isNamed || trailers.get(requestMetadata.outcome) !== "final") return;
+
+    this.#isNamed = false;
+    this.#naming?.onFinalError(this);
   }
 
   /** Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been applied. */
@@ -182,7 +258,7 @@ export class UnaryCall<Response> {
     const giveUp = (): void => {
       if (this.#sent !== sent || !sent.link.isSilent) return;
       const text = "the member does not respond, so the request may or may not have been applied";
-      this.cancel(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: sent.connection.target.url }));
+      this.#end(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: sent.connection.target.url }));
     };
     // Decide once pending input is read, so that a stall of this process is not mistaken for a silent member.
     this.#timer?.cancel();
@@ -207,14 +283,18 @@ export class UnaryCall<Response> {
     const { pool } = this.#context;
     pool.lastError = undefined;
 
-    const { method, only, resolve, reject } = this.#request;
+    const { method, only, resolve } = this.#request;
+    let response: Response;
     try {
-      const response = method.response.decode(message);
-      if (only === undefined) pool.observe(response);
-      resolve(response);
+      response = method.response.decode(message);
     } catch (cause) {
-      reject(new EtcdError({ grpc: grpcCodes.internal, text: "the answer cannot be decoded" }, { cause }));
+      const status = { grpc: grpcCodes.internal, text: "the answer cannot be decoded" };
+      return this.#reject(new EtcdError(status, { cause }));
     }
+
+    if (only === undefined) pool.observe(response);
+    if (this.#naming === undefined) resolve(response);
+    else this.#naming.onSuccess(this, response);
   }
 
   #fail(
@@ -230,11 +310,12 @@ export class UnaryCall<Response> {
       path: method.path,
       error,
       isUnprocessed: about.isUnprocessed,
+      isNamed: this.#isNamed,
       hasOtherMembers: only === undefined && pool.size > 1,
       hasPassword: credentials.hasPassword,
     });
     const isOutdated = error.code === "authOldRevision" && about.token !== undefined && !credentials.hasPassword;
-    if (isOutdated && ++this.#oldRevisionCount > oldRevisionRetriesMax) return this.cancel(error);
+    if (isOutdated && ++this.#oldRevisionCount > oldRevisionRetriesMax) return this.#end(error);
     const nowMs = clock.nowMs();
 
     const hasBlocked = methodRulesOf(method.path).isBlocking === true && nowMs - (about.sentMs ?? nowMs) >= blockedMs;
@@ -257,7 +338,7 @@ export class UnaryCall<Response> {
     }
 
     const hasTimedOut = this.#dueMs === Number.POSITIVE_INFINITY && nowMs - this.#startedMs >= retryTimeoutMs;
-    if (remedy === "fail" || hasTimedOut) this.cancel(error);
+    if (remedy === "fail" || hasTimedOut) this.#end(error);
     else this.#retryLater();
   }
 
@@ -269,19 +350,24 @@ export class UnaryCall<Response> {
     const { clock, random, retryTimeoutMs } = this.#context;
     const dueMs = this.#dueMs === Number.POSITIVE_INFINITY ? this.#startedMs + retryTimeoutMs : this.#dueMs;
     const spareMs = dueMs - clock.nowMs() - delayMs;
-    if (spareMs < backoffMinMs) return this.cancel(error);
+    if (spareMs < backoffMinMs) return this.#end(error);
     const spreadMs = Math.min(spreadMaxMs, spareMs / 2, 2 ** (this.#attemptCount + 1));
     this.#timer = clock.setTimer(delayMs + random() * spreadMs, () => this.#attempt());
   }
 
   /** Retries immediately at the next member, and backs off after each round through all members. */
   #retryLater(): void {
-    const { pool, clock, random } = this.#context;
+    const { pool, random } = this.#context;
     const roundSize = this.#request.only === undefined ? pool.size : 1;
     if (this.#attemptCount % roundSize !== 0) return this.#attempt();
 
     const round = this.#attemptCount / roundSize;
-    const delayMs = Math.min(backoffMaxMs, backoffMinMs * 2 ** (round - 1)) * (0.9 + 0.2 * random());
+    this.#attemptAfter(Math.min(backoffMaxMs, backoffMinMs * 2 ** (round - 1)) * (0.9 + 0.2 * random()));
+  }
+
+  /** Makes an attempt after a delay, or fails at the deadline if that comes first. */
+  #attemptAfter(delayMs: number): void {
+    const { clock } = this.#context;
     const leftMs = this.#dueMs - clock.nowMs();
     this.#timer = clock.setTimer(Math.max(0, Math.min(delayMs, leftMs)), () => {
       if (leftMs <= delayMs) this.#expire();

@@ -182,6 +182,16 @@ export const wireErrors = {
   rateLimitNotFound: row(grpcCodes.notFound, "etcdserver: no rate limit has this name"),
   invalidLimit: row(grpcCodes.invalidArgument, "etcdserver: invalid argument"),
 
+  // Errors of writes that carry a request ID.
+  requestIdInvalid: row(grpcCodes.invalidArgument, "etcdserver: invalid request ID"),
+  requestIdReused: row(grpcCodes.invalidArgument, "etcdserver: request ID was used for another request"),
+  requestIdTooOld: row(grpcCodes.failedPrecondition, "etcdserver: request position is too old"),
+  requestIdUnsupported: row(grpcCodes.failedPrecondition, "etcdserver: the cluster does not support request IDs"),
+  requestResultLost: row(
+    grpcCodes.alreadyExists,
+    "etcdserver: request was processed, but its result is no longer available",
+  ),
+
   // Raised by the client library, and passed on by the gRPC proxy as the reason of a canceled watch.
   historyChanged: row(grpcCodes.failedPrecondition, "etcdclient: the cluster was restored or replaced"),
 

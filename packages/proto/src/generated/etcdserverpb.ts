@@ -4852,14 +4852,17 @@ export interface RequestHeader {
   id: bigint;
   username: string;
   authRevision: number;
+  name?: Uint8Array | undefined;
 }
 
 export function createRequestHeader(init: Partial<RequestHeader> = {}): RequestHeader {
-  return {
+  const result: RequestHeader = {
     id: init.id ?? 0n,
     username: init.username ?? "",
     authRevision: init.authRevision ?? 0,
   };
+  if (init.name !== undefined) result.name = init.name;
+  return result;
 }
 
 export function sizeRequestHeader(message: RequestHeader): number {
@@ -4867,11 +4870,13 @@ export function sizeRequestHeader(message: RequestHeader): number {
   { const v = message.id; if (v !== 0n) { size += 1 + sizeOfVarintBig(v); } }
   { const v = message.username; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.authRevision; if (v !== 0) { size += 1 + sizeOfVarint(v); } }
+  { const v = message.name; if (v !== undefined) { const n = v.length; size += 2 + sizeOfVarint32(n) + n; } }
   return size;
 }
 
 export function writeRequestHeader(message: RequestHeader, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.name; if (v !== undefined) { p = writeBytes(bytes, p, v); bytes[--p] = 62; bytes[--p] = 194; } }
   { const v = message.authRevision; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 24; } }
   { const v = message.username; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
   { const v = message.id; if (v !== 0n) { p = writeVarintBig(bytes, p, v); bytes[--p] = 8; } }
@@ -4882,16 +4887,20 @@ export function readRequestHeader(r: Reader, end: number, base?: RequestHeader):
   let id: bigint = base === undefined ? 0n : base.id;
   let username: string = base === undefined ? "" : base.username;
   let authRevision: number = base === undefined ? 0 : base.authRevision;
+  let name: Uint8Array | undefined = base?.name;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
       case 8: id = readUid64(r, end); break;
       case 18: username = readString(r, end); break;
       case 24: authRevision = readUint64(r, end); break;
+      case 8002: name = readBytes(r, end); break;
       default: skipField(r, tag, { end, type: RequestHeader });
     }
   }
-  return { id, username, authRevision, };
+  const result: RequestHeader = { id, username, authRevision, };
+  if (name !== undefined) result.name = name;
+  return result;
 }
 
 /** Codec of etcdserverpb.RequestHeader. */
@@ -4899,6 +4908,7 @@ export const RequestHeader: Codec<RequestHeader> = defineMessage<RequestHeader>(
   { number: 1, protoName: "ID", localName: "id", goName: "ID", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "bigint" },
   { number: 2, protoName: "username", localName: "username", goName: "Username", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 3, protoName: "auth_revision", localName: "authRevision", goName: "AuthRevision", type: "uint64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
+  { number: 1000, protoName: "name", localName: "name", goName: "Name", type: "bytes", repeated: false, packed: false, presence: "optional" },
 ], { create: createRequestHeader, size: sizeRequestHeader, write: writeRequestHeader, read: readRequestHeader });
 
 /** Message etcdserverpb.InternalRaftRequest. */

@@ -13,6 +13,7 @@ export * as raftpb from "./raftpb.ts";
 export * as raw from "./raw.ts";
 export * as replicapb from "./replicapb.ts";
 export * as reportpb from "./reportpb.ts";
+export * as requestspb from "./requestspb.ts";
 export * as snappb from "./snappb.ts";
 export * as v3electionpb from "./v3electionpb.ts";
 export * as v3lockpb from "./v3lockpb.ts";

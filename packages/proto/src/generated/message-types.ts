@@ -13,6 +13,7 @@ import * as quotapb from "./quotapb.ts";
 import * as raftpb from "./raftpb.ts";
 import * as replicapb from "./replicapb.ts";
 import * as reportpb from "./reportpb.ts";
+import * as requestspb from "./requestspb.ts";
 import * as snappb from "./snappb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
@@ -210,6 +211,8 @@ export const messageTypes: readonly MessageType<unknown>[] = [
   replicapb.ReplicaRecord,
   reportpb.PeerReport,
   reportpb.Section,
+  requestspb.PositionRequest,
+  requestspb.PositionResponse,
   snappb.Snapshot,
   v3electionpb.LeaderKey,
   v3electionpb.CampaignRequest,

@@ -7,6 +7,7 @@ import * as healthpb from "./healthpb.ts";
 import * as inspectpb from "./inspectpb.ts";
 import * as quotapb from "./quotapb.ts";
 import * as replicapb from "./replicapb.ts";
+import * as requestspb from "./requestspb.ts";
 import * as v3electionpb from "./v3electionpb.ts";
 import * as v3lockpb from "./v3lockpb.ts";
 import * as witnesspb from "./witnesspb.ts";
@@ -110,6 +111,10 @@ export const services = {
   Replica: {
     Status: { path: "/replicapb.Replica/Status", request: replicapb.ReplicaStatusRequest, response: replicapb.ReplicaStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<replicapb.ReplicaStatusRequest, replicapb.ReplicaStatusResponse>,
     Promote: { path: "/replicapb.Replica/Promote", request: replicapb.ReplicaPromoteRequest, response: replicapb.ReplicaStatusResponse, kind: "unary", gatewayPaths: [] } as const satisfies MethodInfo<replicapb.ReplicaPromoteRequest, replicapb.ReplicaStatusResponse>,
+  },
+  /** requestspb.Requests */
+  Requests: {
+    Position: { path: "/requestspb.Requests/Position", request: requestspb.PositionRequest, response: requestspb.PositionResponse, kind: "unary", gatewayPaths: ["/v3/requests/position"] } as const satisfies MethodInfo<requestspb.PositionRequest, requestspb.PositionResponse>,
   },
   /** v3electionpb.Election */
   Election: {

@@ -32,6 +32,8 @@ export interface InternalRequestParts {
   /** The authenticated user; omitted when authentication is disabled. */
   readonly username?: string;
   readonly authRevision?: number;
+  /** The client's request ID, in the server's encoding; omitted if the client gave none. */
+  readonly name?: Uint8Array | undefined;
   readonly field: InternalRequestField;
   /** The request message, still in its protobuf encoding. */
   readonly raw: Uint8Array;
@@ -43,6 +45,8 @@ export interface InternalRequestView {
   readonly id: bigint;
   readonly username: string;
   readonly authRevision: number;
+  /** The client's request ID, if it gave one: a view into the entry. */
+  readonly name: Uint8Array | undefined;
   /** The request type; undefined if it is unknown to this release, because a newer release wrote the entry. */
   readonly field: InternalRequestField | undefined;
   /** The encoded request: a view into the entry. */
@@ -64,7 +68,8 @@ for (const { number, localName } of InternalRaftRequest.fields) {
 /** Returns the data of a log entry: an encoded InternalRaftRequest with the header and a copy of `parts.raw`. */
 export function wrapInternalRequest(parts: InternalRequestParts): Uint8Array {
   const number = numbers.get(parts.field)!;
-  const header = { id: parts.headerId, username: parts.username ?? "", authRevision: parts.authRevision ?? 0 };
+  const { headerId: id, username = "", authRevision = 0, name } = parts;
+  const header = { id, username, authRevision, name };
   const headerSize = RequestHeader.sizeOf(header);
   const tag = number * 8 + lengthDelimited;
   const rawSize = parts.raw.length;
@@ -111,5 +116,12 @@ export function peekInternalRequest(data: Uint8Array): InternalRequestView {
   }
 
   if (id === 0n && header !== undefined) id = header.id;
-  return { id, username: header?.username ?? "", authRevision: header?.authRevision ?? 0, field, raw };
+  return {
+    id,
+    username: header?.username ?? "",
+    authRevision: header?.authRevision ?? 0,
+    name: header?.name,
+    field,
+    raw,
+  };
 }

@@ -41,6 +41,8 @@ export { requestTimeoutMs } from "./member-options.ts";
 export { memberPaths, pathsInMember } from "./member-paths.ts";
 export type { MemoryBudgets } from "./memory-budgets.ts";
 export { memoryBudgets } from "./memory-budgets.ts";
+export { FinalError } from "./named/named-requests.ts";
+export { encodeName, type LogPosition, type NamedField, positionMax, type RequestName } from "./named/request-name.ts";
 export type { WitnessLink } from "./raft/witness-link.ts";
 export { recordAction } from "./record-action.ts";
 export type { LeaderView, LogConsumer, ReplicatedLog, Submission } from "./replicated-log.ts";

@@ -7,6 +7,7 @@ import { MemberEvents } from "./member-events.ts";
 import { createCounters, type MemberCounters } from "./member-metrics.ts";
 import type { LocalPorts, MemberOptions } from "./member-options.ts";
 import { memoryBudgets } from "./memory-budgets.ts";
+import { NamedRequests, namedRequestLimits } from "./named/named-requests.ts";
 import { BackendQuota } from "./requests/backend-quota.ts";
 import { CommitScheduler, commitSchedule } from "./requests/commit-scheduler.ts";
 import type { RequestIds } from "./requests/pending-requests.ts";
@@ -54,6 +55,8 @@ export interface LocalState {
   readonly backendQuota: BackendQuota;
   /** Measures the space that the keys under each prefix take. */
   readonly prefixUsage: UsageScanner;
+  /** The recent requests of the log that carry a client's request ID, and their results. */
+  readonly named: NamedRequests;
 }
 
 /** Creates the local part of a member from its opened state. */
@@ -65,7 +68,12 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
   const backendQuota = new BackendQuota(options.quotaBackendBytes, new QuotaUsage(state.backend));
   const prefixUsage = new UsageScanner(state.store, clock);
 
-  const stagedBytesMax = Math.min(commitSchedule.stagedBytesMax, memoryBudgets(ports.memory?.limitBytes).stagedBytes);
+  const session = ports.random.uint64();
+  const budgets = memoryBudgets(ports.memory?.limitBytes);
+  const limits = options.namedRequestLimits ?? namedRequestLimits(budgets.requestIdBytes);
+  const named = new NamedRequests(state.store, { ...limits, seed: Number(BigInt.asIntN(32, session)) });
+
+  const stagedBytesMax = Math.min(commitSchedule.stagedBytesMax, budgets.stagedBytes);
   const commitScheduler = new CommitScheduler(
     {
       backend: state.backend,
@@ -88,7 +96,7 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
     options,
     memberId: identity.memberId,
     clusterId: identity.clusterId,
-    session: ports.random.uint64(),
+    session,
     events,
     lifetime: new Lifetime(),
     counters,
@@ -98,5 +106,6 @@ export function createLocalState({ ports, options, identity, state }: MemberStar
     stateReader,
     backendQuota,
     prefixUsage,
+    named,
   };
 }

@@ -20,6 +20,8 @@ export interface MemoryBudgets {
   readonly logBytes: number;
   /** Maximum total size of the entries in the WAL after the last Raft snapshot, which a restart reads into memory. */
   readonly replayBytes: number;
+  /** Maximum total size of the remembered request IDs and their results. */
+  readonly requestIdBytes: number;
 }
 
 /** Returns the budgets for a memory limit; without one, all but `waitingBytes` are infinite. */
@@ -33,5 +35,6 @@ export function memoryBudgets(limitBytes = Number.POSITIVE_INFINITY): MemoryBudg
     stagedBytes: limitBytes / 64,
     logBytes: limitBytes / 12,
     replayBytes: limitBytes / 6,
+    requestIdBytes: limitBytes / 32,
   };
 }

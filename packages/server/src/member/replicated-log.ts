@@ -39,6 +39,8 @@ export interface LogConsumer {
 
 /** The proposer's side of a batch, through which the log recovers the batch if it is lost. */
 export interface Submission {
+  /** Whether any proposal of the batch carries a client's request ID, which the leader must check. */
+  readonly isNamed?: boolean;
   /** Returns whether any proposal of the batch has neither been applied nor timed out. */
   isPending(): boolean;
   /** Returns the entries that clients are still waiting for. The log may resend them only if at most one copy of the batch can commit. */
@@ -54,6 +56,8 @@ export interface ReplicatedLog {
   readonly applyLag: number;
   /** Whether this member stores entries that it has not applied yet, committed or not. Absent if it stores no log. */
   readonly hasUnapplied?: boolean;
+  /** False while the leader is known not to check request IDs (ADR 0037). Absent if this kind of log never checks them. */
+  readonly checksRequestIds?: boolean;
   /**
    * Runs `applyRest`, which continues a batch after `LogConsumer.paused`. Implemented only by a log that cannot record its
    * position in the middle of a batch. A member with such a log completes the current batch before it stops.

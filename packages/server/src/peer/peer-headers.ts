@@ -22,7 +22,9 @@ const oldestVersion = "2.0.0";
 const extensionsHeader = "x-server-extensions";
 /** The header that a member sends if it supports forwarded proposals with sequence numbers (ADR 0035). */
 const forwardsHeader = "x-server-forwards";
-const ownExtensions = { [extensionsHeader]: extensionKinds.join(","), [forwardsHeader]: "1" };
+/** The header that a member sends if it checks the request IDs of clients (ADR 0037). */
+const requestIdsHeader = "x-server-request-ids";
+const ownExtensions = { [extensionsHeader]: extensionKinds.join(","), [forwardsHeader]: "1", [requestIdsHeader]: "1" };
 
 /** Error messages that Go members match on, so they must not change. */
 export const refusals = {
@@ -81,7 +83,11 @@ export function releaseIn(headers: LinkHeaders): PeerRelease | undefined {
   const ours = headers[releaseHeader];
   const extensions = headers[extensionsHeader]?.split(",");
   const forwards = headers[forwardsHeader] !== undefined && ({ acceptsForwards: true } as const);
-  if (ours !== undefined) return { version: ours, isOurs: true, ...(extensions && { extensions }), ...forwards };
+  const requestIds = headers[requestIdsHeader] !== undefined && ({ checksRequestIds: true } as const);
+  if (ours !== undefined) {
+    return { version: ours, isOurs: true, ...(extensions && { extensions }), ...forwards, ...requestIds };
+  }
+
   const version = headers["x-server-version"];
   return version === undefined ? undefined : { version, isOurs: false };
 }

@@ -7,7 +7,7 @@ import { type Message, MessageType } from "@etcd-ts/raft";
 import { formatGoDuration } from "../lib/go-duration.ts";
 import {
   type Clock,
-  forwardTypes,
+  isForward,
   type LinkHeaders,
   type Logger,
   type Metrics,
@@ -143,7 +143,7 @@ export class Peer {
   send(message: Message): void {
     this.#parts.stats.sending(message);
     const { type } = message;
-    const carriesLog = type === MessageType.app || type === MessageType.prop || type === forwardTypes.forward;
+    const carriesLog = type === MessageType.app || type === MessageType.prop || isForward(type);
     const readable = carriesLog && message.entries.length > 0 ? this.#readable(message) : message;
     if (readable !== undefined) {
       const { msgapp, message: general } = this.#writers;

@@ -14,6 +14,7 @@
  * | `entries`    | the proposals; in `query` and `missing`, one sequence number per entry's `index`  |
  */
 import type { MessageType } from "@etcd-ts/raft";
+import type { PeerRelease } from "./peer-network.ts";
 
 /** The message types with which a follower forwards numbered proposals to the leader. */
 export const forwardTypes = {
@@ -23,4 +24,16 @@ export const forwardTypes = {
   query: 101 as MessageType,
   /** The response to a `query`: the forwards that the leader has not appended. Not sent if it has appended all of them. */
   missing: 102 as MessageType,
+  /** A `forward` in which proposals carry the request IDs of clients. Only a leader that checks those IDs knows this type (ADR 0037). */
+  namedForward: 103 as MessageType,
 } as const;
+
+/** Returns whether a message of this type carries numbered proposals. */
+export function isForward(type: MessageType): boolean {
+  return type === forwardTypes.forward || type === forwardTypes.namedForward;
+}
+
+/** Returns whether a peer is known to run a release that does not check request IDs. */
+export function ignoresRequestIds(release: PeerRelease | undefined): boolean {
+  return release !== undefined && release.checksRequestIds !== true;
+}

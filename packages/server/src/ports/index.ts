@@ -22,7 +22,7 @@ export { DiskError, diskErrorCodes } from "./disk.ts";
 export type { DiskCase, DiskUnderTest } from "./disk-contract.ts";
 export { diskContract } from "./disk-contract.ts";
 export type { DnsResolver, HostLookup, ServiceRecord } from "./dns.ts";
-export { forwardTypes } from "./forward-types.ts";
+export { forwardTypes, ignoresRequestIds, isForward } from "./forward-types.ts";
 export type { ClientSignal, HttpHandler, HttpRequest, HttpResponse, HttpRoute, HttpTls } from "./http.ts";
 export type { LogFields, Logger, LogLevel, LogRotation } from "./logger.ts";
 export { silentLogger } from "./logger.ts";

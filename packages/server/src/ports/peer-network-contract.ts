@@ -125,7 +125,7 @@ export const peerNetworkContract: readonly PeerNetworkCase[] = [
       two.network.send({ ...numbered(1), from: 2n, to: 1n });
       await until(() => one.messages.length === 1);
       const { extensions, ...release } = one.network.releaseOf(2n) ?? {};
-      assert.deepEqual(release, { version: "3.7.1", isOurs: true, acceptsForwards: true });
+      assert.deepEqual(release, { version: "3.7.1", isOurs: true, acceptsForwards: true, checksRequestIds: true });
       assert.equal(extensions?.includes("quota"), true);
       assert.equal(one.network.releaseOf(9n), undefined);
     },

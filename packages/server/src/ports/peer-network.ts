@@ -111,6 +111,8 @@ export interface PeerRelease {
   readonly extensions?: readonly string[];
   /** Set if the peer supports numbered forwards (`forward-types.ts`). */
   readonly acceptsForwards?: true;
+  /** Set if the peer, as a leader, checks the request IDs of clients (ADR 0037). */
+  readonly checksRequestIds?: true;
 }
 
 /** Sends requests by URL, including to members that are not peers yet. */

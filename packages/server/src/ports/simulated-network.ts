@@ -147,7 +147,15 @@ export class SimulatedNetwork {
   /** Returns the release that member `id` runs, or last ran. */
   releaseOf(id: bigint): PeerRelease | undefined {
     const end = this.#ends.get(id);
-    return end && { version: end.self.version, isOurs: true, extensions: this.#extensionKinds, acceptsForwards: true };
+    return (
+      end && {
+        version: end.self.version,
+        isOurs: true,
+        extensions: this.#extensionKinds,
+        acceptsForwards: true,
+        checksRequestIds: true,
+      }
+    );
   }
 
   /** Returns the receiver of member `id`, or undefined if that member is not running. */

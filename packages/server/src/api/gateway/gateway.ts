@@ -4,7 +4,7 @@
  * Errors have the form of etcd 3.4 (`error`, `message`, `code`), which covers the fields of later releases too.
  * A client may use a WebSocket instead of a POST.
  */
-import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf } from "@etcd-ts/proto";
+import { allMethods, EtcdError, grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
 import { type GrpcStatus, Metadata } from "@etcd-ts/wire";
 import { joined } from "../../lib/bytes.ts";
 import type { HttpRequest, HttpResponse, HttpRoute, Logger } from "../../ports/index.ts";
@@ -80,7 +80,9 @@ export function createGateway({ calls, log, observed, dialect = gatewayOf37 }: G
 function errorResponse(status: GrpcStatus, dialect: GatewayDialect): HttpResponse {
   const { code, message } = status;
   const body = JSON.stringify({ error: message, message, code });
-  const headers = { ...jsonHeaders, ...retryAfterHeader(retryDelayOf(status)) };
+  const outcome = status.metadata?.get(requestMetadata.outcome);
+  const outcomeHeader = outcome === undefined ? undefined : { "Grpc-Metadata-Etcd-Request-Outcome": outcome };
+  const headers = { ...jsonHeaders, ...retryAfterHeader(retryDelayOf(status)), ...outcomeHeader };
   return { status: dialect.httpStatusOf(code), headers, body };
 }
 

@@ -8,11 +8,11 @@ import { putCostBytes, type RequestDone, txnCostBytes } from "../../member/index
 import { type CheckOptions, checkDeleteRange, checkPut, checkTxn, isReadOnly } from "../../state/mvcc/index.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { respondToDelete } from "./delete-response.ts";
-import { failCall } from "./fail-call.ts";
 import type { LongReads } from "./long-reads.ts";
 import { rangeHandler } from "./range.ts";
 import { rangeStreamHandler } from "./range-stream.ts";
 import { type ReadTxnParts, readTxn } from "./read-txn.ts";
+import { failWrite, mustFit, nameOf } from "./requests.ts";
 import { type Handlers, unary, undecoded, type V3Router } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
 import { respondToWriteTxn } from "./write-txn-response.ts";
@@ -48,30 +48,36 @@ function put(router: V3Router, member: V3Member, call: UnaryCall): void {
   const refusal = checkPut(request);
   if (refusal !== undefined) throw etcdError(refusal.error);
 
+  const name = nameOf(member, call, "put");
   // Every member enforces the NOSPACE alarm when it applies the entry. This check raises that alarm.
-  if (!member.admits(putCostBytes(request))) throw etcdError("noSpace");
+  mustFit(member, putCostBytes(request), name);
 
   // Runs when this member has applied the entry, or when the proposal has failed.
   const done: RequestDone<"put"> = (error, response) => {
-    if (response === undefined) return failCall(router, call, error);
+    if (response === undefined) return failWrite(router, call, error);
     response.header = member.header(response.header?.revision ?? 0);
     call.reply(raw.PutResponseRaw.encode(response));
   };
 
   // Propose the request's original bytes, so that it does not have to be encoded again.
-  member.propose("put", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
+  member.propose("put", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call), name });
 }
 
 function deleteRange({ router, member, reads, call }: ReadTxnParts): void {
   const refusal = checkDeleteRange(DeleteRangeRequest.decode(call.message));
   if (refusal !== undefined) throw etcdError(refusal.error);
 
+  const name = nameOf(member, call, "deleteRange");
   const done: RequestDone<"deleteRange"> = (error, response) => {
-    if (response === undefined) return failCall(router, call, error);
+    if (response === undefined) return failWrite(router, call, error);
     response.header = member.header(response.header?.revision ?? 0);
     respondToDelete({ router, reads, call }, response);
   };
-  member.propose("deleteRange", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
+  member.propose("deleteRange", call.message, done, {
+    by: router.callers.of(call),
+    isAwaited: clientWaitOf(call),
+    name,
+  });
 }
 
 function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions): void {
@@ -82,11 +88,12 @@ function txn({ router, member, reads, call }: ReadTxnParts, checks: CheckOptions
   // A transaction that cannot write is served like a range, without a log entry.
   if (isReadOnly(request)) return readTxn({ router, member, reads, call }, request);
 
-  if (!member.admits(txnCostBytes(request))) throw etcdError("noSpace");
+  const name = nameOf(member, call, "txn");
+  mustFit(member, txnCostBytes(request), name);
 
   const done: RequestDone<"txn"> = (error, response) => {
-    if (response === undefined) return failCall(router, call, error);
+    if (response === undefined) return failWrite(router, call, error);
     respondToWriteTxn({ router, member, reads, call }, response);
   };
-  member.propose("txn", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call) });
+  member.propose("txn", call.message, done, { by: router.callers.of(call), isAwaited: clientWaitOf(call), name });
 }

@@ -5,19 +5,20 @@
  */
 import {
   EMPTY_BYTES,
-  etcdError,
   type LeaseGrantRequest,
   LeaseGrantRequest as LeaseGrantRequestCodec,
   type LeaseGrantResponse,
   type LeaseLeasesResponse,
+  type LeaseRevokeResponse,
   type LeaseTimeToLiveRequest,
   type LeaseTimeToLiveResponse,
 } from "@etcd-ts/proto";
-import type { IsAwaited } from "../../member/index.ts";
+import type { UnaryCall } from "@etcd-ts/wire";
 import { type LeaseTimeToLive, leaseGrantCostBytes } from "../../member/index.ts";
 import { refusalIn } from "./callers.ts";
 import { clientWaitOf } from "./client-wait.ts";
 import { RenewalStream } from "./renewal-stream.ts";
+import { failWrite, mustFit, nameOf } from "./requests.ts";
 import { streaming } from "./stream.ts";
 import { completed, type Handlers, type Reply, unary, type V3Router } from "./unary.ts";
 import type { V3Member } from "./v3-member.ts";
@@ -27,11 +28,12 @@ export function leaseHandlers(router: V3Router, member: V3Member): Handlers<"Lea
   const { callers } = router;
   const header = () => member.header(member.store.currentRevision);
   return {
-    LeaseGrant: unary((request, reply, call) => grant(member, { request, isAwaited: clientWaitOf(call) }, reply)),
+    LeaseGrant: unary((request, reply, call) => grant({ router, member, call }, request, reply)),
     LeaseRevoke: unary((_request, reply, call) => {
-      member.propose("leaseRevoke", call.message, completed(member, reply), {
+      member.propose("leaseRevoke", call.message, writeDone({ router, member, call }, reply), {
         by: callers.of(call),
         isAwaited: clientWaitOf(call),
+        name: nameOf(member, call, "leaseRevoke"),
       });
     }),
     LeaseTimeToLive: unary((request, reply, call) => {
@@ -68,15 +70,32 @@ function judging<Response>(reply: Reply<Response>, judge: (response: Response) =
   };
 }
 
-function grant(
-  member: V3Member,
-  { request, isAwaited }: { request: LeaseGrantRequest; isAwaited: IsAwaited },
-  reply: Reply<LeaseGrantResponse>,
-): void {
-  if (!member.admits(leaseGrantCostBytes(request))) return reply(etcdError("noSpace"));
+interface LeaseCall {
+  readonly router: V3Router;
+  readonly member: V3Member;
+  readonly call: UnaryCall;
+}
+
+function grant(parts: LeaseCall, request: LeaseGrantRequest, reply: Reply<LeaseGrantResponse>): void {
+  const { router, member, call } = parts;
+  const name = nameOf(member, call, "leaseGrant");
+  mustFit(member, leaseGrantCostBytes(request), name);
+
   const id = request.id === 0n ? member.chooseLeaseId() : request.id;
   const raw = LeaseGrantRequestCodec.encode({ ...request, id });
-  member.propose("leaseGrant", raw, completed(member, reply), { isAwaited });
+
+  // Applying a grant needs no user, but the result of a named request goes only to the user who made it.
+  const by = name === undefined ? undefined : router.callers.of(call);
+  member.propose("leaseGrant", raw, writeDone(parts, reply), { by, isAwaited: clientWaitOf(call), name });
+}
+
+/** Returns the callback of a proposal, which responds to the call. */
+function writeDone<Response extends LeaseRevokeResponse>(
+  { router, member, call }: LeaseCall,
+  reply: Reply<Response>,
+): Reply<Response> {
+  const succeed = completed(member, reply);
+  return (error, response) => (response === undefined ? failWrite(router, call, error) : succeed(undefined, response));
 }
 
 function timeToLive(member: V3Member, request: LeaseTimeToLiveRequest, reply: Reply<LeaseTimeToLiveResponse>): void {

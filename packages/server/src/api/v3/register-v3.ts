@@ -23,6 +23,7 @@ import { LongReads } from "./long-reads.ts";
 import { maintenanceHandlers } from "./maintenance.ts";
 import { quotaHandlers } from "./quota.ts";
 import { replicaHandlers } from "./replica.ts";
+import { requestsHandlers } from "./requests.ts";
 import { snapshotHandler } from "./snapshot.ts";
 import { type Handlers, registerService } from "./unary.ts";
 import { isOf34, type V3Member } from "./v3-member.ts";
@@ -92,6 +93,7 @@ export function registerV3(server: V3Methods, parts: V3Parts): LocalCalls {
     Backup: backupHandlers(member),
     Doctor: doctorHandlers(member),
     Replica: replicaHandlers(router, member),
+    Requests: requestsHandlers(member),
     Witness: witnessHandlers(member),
     Lock: lockHandlers(calls),
     Election: electionHandlers(calls),

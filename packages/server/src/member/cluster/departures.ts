@@ -13,7 +13,12 @@ import type { MemberEvents } from "../member-events.ts";
 /** The time from a member's removal to its shutdown, in which it finishes its requests and its peers learn of the removal. */
 export const departureMs = 1_000;
 const appendBytesMax = 512 * 1024;
-const requestTypes: ReadonlySet<number> = new Set([forwardTypes.forward, forwardTypes.query, MessageType.readIndex]);
+const requestTypes: ReadonlySet<number> = new Set([
+  forwardTypes.forward,
+  forwardTypes.namedForward,
+  forwardTypes.query,
+  MessageType.readIndex,
+]);
 
 /** Dependencies of `Departures`: this member's Raft log and status, and the peer network. */
 export interface DeparturesParts {

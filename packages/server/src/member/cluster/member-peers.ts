@@ -4,7 +4,7 @@
  */
 import { type Message, MessageType } from "@etcd-ts/raft";
 import {
-  forwardTypes,
+  isForward,
   type PeerNetwork,
   type PeerReceiver,
   type PeerRequest,
@@ -127,7 +127,7 @@ export class MemberPeers implements PeerReceiver {
     const { type, from, entries } = message;
     const isDeparting = departures.has(from);
     if (isDeparting && !departures.admits(message)) return false;
-    if (type !== MessageType.prop && type !== forwardTypes.forward) return true;
+    if (type !== MessageType.prop && !isForward(type)) return true;
 
     const isKnown = isDeparting || membership.member(from) !== undefined;
     return isKnown && (services.writePause === undefined || entries.every(isExemptEntry));

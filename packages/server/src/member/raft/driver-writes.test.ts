@@ -26,6 +26,7 @@ function fixture({ eleventh = emptyEntry, consumer = {} }: { eleventh?: Entry; c
     node: new RawNode({ ...config, storage: raftLog }),
     memberId: 1n,
     session: 1n,
+    named: { reserve: () => true, release() {} },
     raftLog,
     wal: { append: (batch, done) => void (seen.writes.push(batch) && pending.push(done)), hold: () => undefined },
     network: { send: (message) => void seen.sent.push(message), flush() {}, releaseOf: () => undefined },

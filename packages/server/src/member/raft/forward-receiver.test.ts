@@ -33,6 +33,7 @@ function fixture() {
       basicStatus: () => raft as BasicStatus,
       proposeBatch: (batch) => (proposed.push(batch.map(({ length }) => length)) > 0 ? "accepted" : "dropped"),
     },
+    appender: { checkReady: () => true, proposeBatch: () => assert.fail("no forward is named") },
     batches: { add: (run) => void due.push(run), countForwarded: (count) => void counted.push(count) },
     send: (message) => void sent.push(message),
   });

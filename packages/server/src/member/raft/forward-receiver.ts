@@ -5,14 +5,19 @@
  * The sender recovers any batch that is dropped here.
  */
 import { type Message, newMessage, noNode, payloadsSize, type RawNode, Role } from "@etcd-ts/raft";
-import { forwardTypes } from "../../ports/index.ts";
+import { forwardTypes, isForward } from "../../ports/index.ts";
 import { ForwardLedger } from "./forward-ledger.ts";
+import type { NamedAppender } from "./named-appender.ts";
 import { joinedBytesMax, type ProposalBatcher } from "./proposal-batcher.ts";
+
+/** The most messages and bytes that wait for a new leader to become ready for named requests. */
+const held = { countMax: 1_024, bytesMax: 32 * 1024 * 1024 } as const;
 
 /** Dependencies of `ForwardReceiver`: the Raft core, its batching, and a way to send messages to peers. */
 export interface ForwardReceiverParts {
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
   readonly batches: Pick<ProposalBatcher, "add" | "countForwarded">;
+  readonly appender: Pick<NamedAppender, "checkReady" | "proposeBatch">;
   send(message: Message): void;
 }
 
@@ -21,6 +26,8 @@ export class ForwardReceiver {
   readonly #parts: ForwardReceiverParts;
   #ledger = new ForwardLedger(0);
   #queue: Message[] = [];
+  /** The messages that wait until the leader can check request IDs, in order of arrival. */
+  #held: Message[] = [];
 
   constructor(parts: ForwardReceiverParts) {
     this.#parts = parts;
@@ -32,18 +39,28 @@ export class ForwardReceiver {
    */
   receive(message: Message): void {
     const { batches } = this.#parts;
-    if (message.type === forwardTypes.forward) batches.countForwarded(message.entries.length);
+    if (isForward(message.type)) batches.countForwarded(message.entries.length);
     if (this.#queue.push(message) === 1) batches.add(() => this.#processQueue());
   }
 
+  /** Queues the held messages for the next batch. Call it when the leader has become ready for named requests. */
+  resume(): void {
+    if (this.#held.length > 0) this.#parts.batches.add(() => this.#processQueue());
+  }
+
   #processQueue(): void {
-    const queue = this.#queue;
+    const queue = this.#held.length === 0 ? this.#queue : this.#held.concat(this.#queue);
     this.#queue = [];
+    if (this.#held.length > 0) this.#held = [];
 
     // The Raft core drops proposals during a leadership transfer. Keep them out of the ledger, so they can be resent if it fails.
     const { role, term, transferee } = this.#parts.node.basicStatus();
     if (role !== Role.leader || transferee !== noNode) return;
     if (this.#ledger.term !== term) this.#ledger = new ForwardLedger(term);
+
+    // Hold the other messages too, so that each member's proposals stay in order.
+    const isNamed = queue.some(({ type }) => type === forwardTypes.namedForward);
+    if (isNamed && !this.#parts.appender.checkReady()) return this.#hold(queue);
 
     const accepted: Message[] = [];
     for (const message of queue) {
@@ -51,26 +68,34 @@ export class ForwardReceiver {
       if (message.type === forwardTypes.query) this.#reportMissing(message);
       else if (this.#ledger.accept(message)) accepted.push(message);
     }
-    this.#append(accepted);
+    this.#append(accepted, isNamed ? this.#parts.appender : this.#parts.node);
+  }
+
+  /** Keeps as many of the messages as the bounds allow. */
+  #hold(queue: readonly Message[]): void {
+    let bytes = 0;
+    this.#held = queue.slice(0, held.countMax).filter(({ entries }) => {
+      bytes += payloadsSize(entries);
+      return bytes <= held.bytesMax;
+    });
   }
 
   /** Proposes the forwards' entries. Small forwards are merged, because the Raft core sends every follower an append for each batch. */
-  #append(forwards: readonly Message[]): void {
-    const { node } = this.#parts;
+  #append(forwards: readonly Message[], log: Pick<RawNode, "proposeBatch">): void {
     let batch: Uint8Array[] = [];
     let batchBytes = 0;
 
     for (const { entries } of forwards) {
       const sizeBytes = payloadsSize(entries);
       if (batchBytes + sizeBytes > joinedBytesMax) {
-        node.proposeBatch(batch);
+        log.proposeBatch(batch);
         batch = [];
         batchBytes = 0;
       }
       for (const { data } of entries) batch.push(data);
       batchBytes += sizeBytes;
     }
-    node.proposeBatch(batch);
+    log.proposeBatch(batch);
   }
 
   #reportMissing({ from, to, logTerm, vote, entries: queried }: Message): void {

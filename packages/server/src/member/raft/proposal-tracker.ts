@@ -5,7 +5,7 @@
  * - Terms in a log never decrease. Once an entry of a later term is applied, a pending attempt can never commit, and is repeated.
  *
  * A leader that does not support forwarding with sequence numbers gets etcd's `MsgProp`, which is bound to no term and so is never
- * repeated.
+ * repeated. A batch with a client's request ID is never sent that way, because the leader must check the ID (ADR 0037).
  *
  * Bound: an attempt is forgotten no later than one tick after its last proposal has completed or timed out.
  */
@@ -19,8 +19,9 @@ import {
   type ProposeResult,
   type RawNode,
 } from "@etcd-ts/raft";
-import { forwardTypes, type PeerNetwork } from "../../ports/index.ts";
+import { forwardTypes, ignoresRequestIds, type PeerNetwork } from "../../ports/index.ts";
 import type { Submission } from "../replicated-log.ts";
+import type { NamedAppender } from "./named-appender.ts";
 
 /**
  * Number of ticks until a forwarded batch is overdue. Two ticks span a full heartbeat interval, which should exceed the round-trip
@@ -36,6 +37,7 @@ export interface ProposalTrackerParts {
   readonly session: bigint;
   readonly node: Pick<RawNode, "basicStatus" | "proposeBatch">;
   readonly network: Pick<PeerNetwork, "releaseOf">;
+  readonly appender: Pick<NamedAppender, "proposeBatch">;
   send(message: Message): void;
 }
 
@@ -64,16 +66,24 @@ export class ProposalTracker {
     this.#parts = parts;
   }
 
+  /** False while the leader is known not to check request IDs. */
+  get checksRequestIds(): boolean {
+    const { node, network, memberId } = this.#parts;
+    const { leader } = node.basicStatus();
+    return leader === noNode || leader === memberId || !ignoresRequestIds(network.releaseOf(leader));
+  }
+
   /** Appends a batch if this member is the leader, and otherwise forwards it. */
   propose(batch: readonly Uint8Array[], submission: Submission): ProposeResult {
-    const { node, network, memberId } = this.#parts;
+    const { node, network, memberId, appender } = this.#parts;
     // `LeaderView` cannot be used here: it lags behind the messages of this event-loop turn.
     const { leader, term, commit } = node.basicStatus();
     if (leader === noNode) return "dropped";
 
     const isLeader = leader === memberId;
-    if (!isLeader && network.releaseOf(leader)?.acceptsForwards !== true) return node.proposeBatch(batch);
-    if (isLeader && node.proposeBatch(batch) === "dropped") return "dropped";
+    const isNamed = submission.isNamed === true;
+    if (!isLeader && !isNamed && network.releaseOf(leader)?.acceptsForwards !== true) return node.proposeBatch(batch);
+    if (isLeader && (isNamed ? appender : node).proposeBatch(batch) === "dropped") return "dropped";
 
     const attempt = { submission, term, leader, sequence: this.#nextSequence++, commit, ticks: 0, isObserved: true };
     this.#attempts.push(attempt);
@@ -136,7 +146,8 @@ export class ProposalTracker {
   }
 
   #forward(attempt: Attempt, batch: readonly Uint8Array[]): void {
-    const message = this.#message(forwardTypes.forward, attempt);
+    const type = attempt.submission.isNamed === true ? forwardTypes.namedForward : forwardTypes.forward;
+    const message = this.#message(type, attempt);
     message.index = attempt.sequence;
     message.rejectHint = (this.#attempts[0] ?? attempt).sequence;
     message.commit = attempt.commit;

@@ -65,6 +65,7 @@ function leader(others: readonly bigint[] = [], stalls = noStalls()) {
     node,
     memberId: 1n,
     session: 1n,
+    named: { reserve: () => true, release() {} },
     raftLog: storage,
     wal: {
       hold: () => {

@@ -26,7 +26,7 @@ import {
   type Snapshot,
   type WitnessRequest,
 } from "@etcd-ts/raft";
-import { type Clock, forwardTypes, type PeerNetwork } from "../../ports/index.ts";
+import { type Clock, forwardTypes, isForward, type PeerNetwork } from "../../ports/index.ts";
 import type { LogWriter, WalBatch } from "../../storage/wal/index.ts";
 import type { CurrentLeader } from "../election/current-leader.ts";
 import type { HeartbeatMonitor } from "../election/heartbeat-monitor.ts";
@@ -34,6 +34,7 @@ import type { StallGuard } from "../election/stall-guard.ts";
 import type { LogConsumer, Submission } from "../replicated-log.ts";
 import { ChangeCommits } from "./change-commits.ts";
 import { ForwardReceiver } from "./forward-receiver.ts";
+import { NamedAppender, type NamedAppenderParts } from "./named-appender.ts";
 import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
@@ -44,6 +45,7 @@ export interface RaftDriverParts {
   readonly memberId: bigint;
   /** A random ID of this process, which scopes the sequence numbers of the proposals that it forwards. */
   readonly session: bigint;
+  readonly named: NamedAppenderParts["named"];
   /** The in-memory log that the Raft core reads. It mirrors `wal`. */
   readonly raftLog: MemoryStorage;
   readonly wal: Pick<LogWriter, "append" | "hold">;
@@ -72,6 +74,7 @@ export class RaftDriver {
   readonly #changes: ChangeCommits;
   readonly #proposals: ProposalTracker;
   readonly #forwards: ForwardReceiver;
+  readonly #appender: NamedAppender;
   /** Whether the Ready loop is running, or inputs are being fed to the core before it. */
   #pumping = false;
   /** Whether `#pump` was called while `#pumping`, so that the running loop must check for output again. */
@@ -102,8 +105,10 @@ export class RaftDriver {
     });
 
     const send = (message: Message) => this.#outbox.send(message);
-    this.#proposals = new ProposalTracker({ ...parts, send });
-    this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, send });
+    const appender = new NamedAppender({ node: parts.node, named: parts.named, onReady: () => this.#resumeNamed() });
+    this.#appender = appender;
+    this.#proposals = new ProposalTracker({ ...parts, appender, send });
+    this.#forwards = new ForwardReceiver({ node: parts.node, batches: this.#batches, appender, send });
     this.#changes = new ChangeCommits(parts);
     this.#committedIndex = parts.raftLog.initialState().hardState.commit;
   }
@@ -111,6 +116,11 @@ export class RaftDriver {
   /** The number of entries that are committed but not applied yet. */
   get applyLag(): number {
     return this.#committedIndex - this.#parts.consumer().appliedIndex();
+  }
+
+  /** False while the leader is known not to check request IDs. */
+  get checksRequestIds(): boolean {
+    return this.#proposals.checksRequestIds;
   }
 
   /** Runs `input` against the Raft core and processes the resulting output. Does nothing and returns undefined after `stop`. */
@@ -158,7 +168,7 @@ export class RaftDriver {
         this.#outbox.received(message);
 
         const { type } = message;
-        if (type === forwardTypes.forward || type === forwardTypes.query) this.#forwards.receive(message);
+        if (isForward(type) || type === forwardTypes.query) this.#forwards.receive(message);
         else if (type === forwardTypes.missing) this.#proposals.resend(message);
         else if (type === MessageType.prop) this.#batches.forwarded(message);
         else this.#stepFromPeer(message);
@@ -330,8 +340,17 @@ export class RaftDriver {
   #finishApply({ entries, responses }: Message): void {
     const last = entries.at(-1);
     // A member that is stopping may leave entries unapplied, and its own proposals may be among them.
-    if (last?.index === this.#parts.consumer().appliedIndex()) this.#proposals.applied(last.term);
+    if (last?.index === this.#parts.consumer().appliedIndex()) {
+      this.#proposals.applied(last.term);
+      this.#appender.applied(last.term);
+    }
     this.#deliver(responses);
+  }
+
+  /** Submits the named requests that have waited for this leader to apply the entries of earlier terms. */
+  #resumeNamed(): void {
+    this.#forwards.resume();
+    this.#parts.consumer().retryProposals?.();
   }
 
   /** Defers all other appends and applies until the consumer has finished applying the entries of `message`. */

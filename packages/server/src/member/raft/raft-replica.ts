@@ -56,6 +56,10 @@ export class RaftReplica implements ReplicatedLog, RaftControl {
     return this.#raftLog.lastIndex() > (this.#consumer?.appliedIndex() ?? 0);
   }
 
+  get checksRequestIds(): boolean {
+    return this.#driver.checksRequestIds;
+  }
+
   attach(consumer: LogConsumer): void {
     this.#consumer = consumer;
   }

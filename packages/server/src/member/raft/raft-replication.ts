@@ -182,6 +182,7 @@ function createNode(local: LocalState, { storage, network }: RaftResources): Raf
     {
       memberId,
       session: local.session,
+      named: local.named,
       raftLog,
       wal,
       network,

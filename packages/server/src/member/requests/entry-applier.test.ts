@@ -57,6 +57,7 @@ function applier(
     applyTimes: { observe: () => {} },
     responseTimes: { observe: () => {} },
     pending: { requestOf: () => undefined, settle: () => undefined },
+    named: { startAt: () => {}, record: () => {} },
     commitScheduler: { staged: () => {} },
     reads: { release: () => {} } as unknown as ReadRounds,
   };

@@ -24,10 +24,12 @@ import {
   type AppliedRequest,
   decodeCommittedChange,
   describeEntry,
+  tryReadLogRequest,
   UnknownRequestError,
 } from "../../state/apply/index.ts";
 import type { Lifetime } from "../lifetime.ts";
 import type { MemberEvents } from "../member-events.ts";
+import type { NamedHeader, NamedRequests } from "../named/named-requests.ts";
 import type { OpenedLog } from "../replicated-log.ts";
 import type { MemberState } from "../start/member-state.ts";
 import type { CommitScheduler } from "./commit-scheduler.ts";
@@ -53,6 +55,7 @@ export interface EntryApplierParts {
   readonly responseTimes: Pick<RequestTimes, "observe">;
   /** This member's proposals that are waiting to be applied. */
   readonly pending: Pick<PendingRequests, "requestOf" | "settle">;
+  readonly named: Pick<NamedRequests, "startAt" | "record">;
   readonly commitScheduler: Pick<CommitScheduler, "staged">;
   readonly reads: ReadRounds;
   /** Starts work that must finish before the next entry is applied; returns undefined if there is none. */
@@ -96,6 +99,7 @@ export class EntryApplier {
     assert(index >= this.#appliedIndex, "a snapshot never takes the applied index back");
     this.#appliedIndex = index;
     this.#confState = confState;
+    this.#parts.named.startAt(index);
   }
 
   /**
@@ -160,7 +164,9 @@ export class EntryApplier {
         this.#changeMembership(entry, isReplayed);
       } else if (entry.data.length === 0) {
         events.emptyEntryApplied.emit();
-      } else if (!isReplayed) {
+      } else if (isReplayed) {
+        this.#recordReplayed(entry);
+      } else {
         const begun = machine.begin(entry, pending);
         const hasMoreSlices = !Array.isArray(begun);
         if (hasMoreSlices) {
@@ -200,10 +206,21 @@ export class EntryApplier {
     return this.paused;
   }
 
+  /** Records the request ID of an entry whose effect the store already contains. */
+  #recordReplayed({ index, data }: Entry): void {
+    const request = tryReadLogRequest(data);
+    const isNamed = request !== undefined && "name" in request && request.name !== undefined;
+    if (isNamed) this.#parts.named.record(index, request as NamedHeader, undefined);
+  }
+
   /** Settles the entry's proposal, advances the applied index and records the metrics. Returns the end time, at which the next entry starts. */
   #complete(entry: Entry, applied: AppliedRequest | undefined, startMs: number): number {
     const { clock, pending, applyTimes, responseTimes, warningApplyMs } = this.#parts;
     const { store } = this.#parts.state;
+
+    // Record the result first, because the proposal's callback modifies the response.
+    const view = applied?.[3];
+    if (view?.name !== undefined) this.#parts.named.record(entry.index, view as NamedHeader, applied);
 
     const proposedMs = applied && pending.settle(applied[0], applied[1]);
     if (entry.index > store.appliedIndex) store.setApplied(entry.index, entry.term);

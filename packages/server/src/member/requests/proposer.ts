@@ -63,7 +63,10 @@ export type Propose = <Field extends RequestField>(field: Field, raw: Uint8Array
 /** Dependencies of `Proposer`: the replicated log that accepts the batches, and the state that decides whether they can be submitted. */
 export interface ProposerParts {
   readonly clock: Clock;
-  readonly replicatedLog: Pick<ReplicatedLog, "propose" | "withNextBatch" | "countProposal" | "applyLag">;
+  readonly replicatedLog: Pick<
+    ReplicatedLog,
+    "propose" | "withNextBatch" | "countProposal" | "applyLag" | "checksRequestIds"
+  >;
   readonly lifetime: Lifetime;
   readonly leader: Pick<LeaderView, "id">;
   readonly commitScheduler: Pick<CommitScheduler, "overloaded">;
@@ -92,6 +95,8 @@ export interface Proposal {
   /** Checked just before submission to the log: if false, the proposal fails with "leader changed". Default: always submit. */
   readonly isWanted?: (() => boolean) | undefined;
   readonly isAwaited?: IsAwaited | undefined;
+  /** Whether the entry carries a client's request ID. It is then submitted only to a leader that checks such IDs. */
+  readonly isNamed?: boolean;
   /** The leader's term, if a leader-only task made this proposal: see `ReplicatedLog.propose`. */
   readonly term?: number | undefined;
   /** The decoded v2 request; set only if decoding `data` would yield an equal value. */
@@ -242,6 +247,7 @@ export class Proposer {
 
   #submissionOf(batch: readonly Proposal[]): Submission {
     return {
+      isNamed: batch.some(({ isNamed }) => isNamed === true),
       isPending: () => batch.some(({ id }) => this.pending.has(id)),
       takeForResend: () => this.#takeForResend(batch),
       repeat: () => this.#repeat(batch),
@@ -276,11 +282,16 @@ export class Proposer {
   }
 
   /** Returns whether a proposal should still be submitted, and fails it if not. Call it only if no copy of the proposal can commit. */
-  #isWanted({ id, isWanted, isAwaited }: Proposal, isLate: boolean): boolean {
+  #isWanted({ id, isWanted, isAwaited, isNamed }: Proposal, isLate: boolean): boolean {
     if (!this.pending.has(id)) return false;
 
     if (isWanted?.() === false) {
       this.#fail(id, "leaderChanged");
+      return false;
+    }
+
+    if (isNamed === true && this.#parts.replicatedLog.checksRequestIds !== true) {
+      this.#fail(id, "requestIdUnsupported");
       return false;
     }
 
@@ -292,7 +303,7 @@ export class Proposer {
     return true;
   }
 
-  #fail(id: bigint, code: "leaderChanged" | "canceled"): void {
+  #fail(id: bigint, code: "leaderChanged" | "canceled" | "requestIdUnsupported"): void {
     this.pending.settle(id, { error: etcdError(code), response: undefined });
   }
 }

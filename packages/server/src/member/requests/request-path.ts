@@ -7,12 +7,15 @@
  */
 
 import { type EtcdError, etcdError, Request, wrapInternalRequest } from "@etcd-ts/proto";
+import { ignoresRequestIds } from "../../ports/index.ts";
 import { encodeExtension, type RequestField, type Setting } from "../../state/apply/index.ts";
 import { nobody, type Requester, rootName } from "../../state/auth/index.ts";
 import { isReadAlike, v2Methods } from "../../state/v2/index.ts";
 import type { LocalState } from "../local-state.ts";
 import { requestTimeoutMs } from "../member-options.ts";
-import type { LeaderView, OpenedLog } from "../replicated-log.ts";
+import type { NamedHeader } from "../named/named-requests.ts";
+import { nameBytes, type RequestName } from "../named/request-name.ts";
+import type { LeaderView, OpenedLog, ReplicatedLog } from "../replicated-log.ts";
 import { Admission } from "./admission.ts";
 import { EntryApplier } from "./entry-applier.ts";
 import { createIndexMarkerSharing } from "./index-marker-sharing.ts";
@@ -27,6 +30,8 @@ import { refusalOfV2 } from "./v2-refusal.ts";
 
 /** Maximum number of pending proposals, and separately of pending linearizable reads. */
 const waitingMax = 100_000;
+/** The most that a name adds to an entry, with its tag and lengths. It does not count toward `--max-request-bytes`. */
+const nameFieldBytes = nameBytes + 4;
 
 /** The client on whose behalf a request is proposed. */
 export interface ProposeOptions {
@@ -34,6 +39,8 @@ export interface ProposeOptions {
   readonly by?: Requester | undefined;
   /** Returns whether the client still waits for the result. If absent, the client is assumed to wait until the request times out. */
   readonly isAwaited?: IsAwaited | undefined;
+  /** The client's name for the request. Of all attempts with one name, at most one is applied, and each gets its result (ADR 0037). */
+  readonly name?: RequestName | undefined;
 }
 
 /** A new value of a replicated setting, and the user who sets it. */
@@ -54,6 +61,7 @@ export class RequestPath {
   readonly shareIndexMarker: () => void;
   readonly #local: LocalState;
   readonly #leader: LeaderView;
+  readonly #log: ReplicatedLog;
   readonly #releases: ClusterReleases;
   readonly #spaceAlarm: SpaceAlarm;
 
@@ -66,6 +74,7 @@ export class RequestPath {
     this.ids = ids;
     this.#local = local;
     this.#leader = leader;
+    this.#log = replicatedLog;
     this.#releases = { memberId, membership: state.membership, network, log: ports.log };
 
     const limits = { timeoutMs: requestTimeoutMs(options), countMax: waitingMax };
@@ -84,6 +93,7 @@ export class RequestPath {
       lifetime,
       opened,
       pending: this.proposer.pending,
+      named: local.named,
       reads: this.reads,
       commitScheduler,
       warningApplyMs: options.warningApplyMs,
@@ -114,11 +124,38 @@ export class RequestPath {
     const refusal = refusalForFirstRelease(field, this.#releases);
     if (refusal !== undefined) return done(refusal);
 
+    const name = options?.name;
+    if (name !== undefined && this.#log.checksRequestIds === undefined) return done(etcdError("requestIdUnsupported"));
+
     const id = this.ids.next();
     const { username, authRevision } = options?.by ?? nobody;
-    const data = wrapInternalRequest({ headerId: id, username, authRevision, field, raw });
+    const data = wrapInternalRequest({ headerId: id, username, authRevision, name, field, raw });
+    const proposal = { id, field, data, isAwaited: options?.isAwaited, isNamed: name !== undefined };
+    if (name === undefined) return this.proposer.add(proposal, done as ProposalDone);
 
-    this.proposer.add({ id, field, data, isAwaited: options?.isAwaited }, done as ProposalDone);
+    const entryBytesMax = this.#local.options.maxRequestBytes + nameFieldBytes;
+    this.proposer.add(proposal, this.#completing({ name, username }, done as ProposalDone), entryBytesMax);
+  }
+
+  /**
+   * Wraps the callback of a named proposal. If the proposal ends without a response, another attempt may have been applied, and its
+   * result takes precedence. A proposal ends with neither a response nor an error if the leader has replaced its entry.
+   */
+  #completing(header: NamedHeader, done: ProposalDone): ProposalDone {
+    return (error, response) => {
+      if (response !== undefined) return done(undefined, response);
+
+      const known = this.#local.named.outcomeOf(header);
+      if (known === undefined) done(error ?? etcdError("requestIdTooOld"), undefined);
+      else done(known.error, known.response);
+    };
+  }
+
+  /** Whether clients should send request IDs: this log checks them, and no member is known to run a release that does not. */
+  get supportsRequestIds(): boolean {
+    const { memberId, membership, network } = this.#releases;
+    const lacksSupport = (id: bigint) => id !== memberId && ignoresRequestIds(network.releaseOf(id));
+    return this.#log.checksRequestIds !== undefined && !membership.members.some(({ id }) => lacksSupport(id));
   }
 
   /** Proposes a request that is valid only in this leader's term. If leadership is lost before submission, it is dropped, not forwarded. */

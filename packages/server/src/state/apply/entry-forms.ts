@@ -20,7 +20,6 @@
 import {
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
-  DecodeError,
   ExtensionRequest,
   membershippb,
   Request,
@@ -30,7 +29,7 @@ import { type Entry, EntryType } from "@etcd-ts/raft";
 import { compareMinor } from "../../lib/compare-minor.ts";
 import { recordAttributes, recordClusterVersion } from "../v2/index.ts";
 import { clusterRecordOf } from "./cluster-record.ts";
-import { carriedData, carry, type LogRequest, readLogRequest } from "./log-request.ts";
+import { carriedData, carry, type LogRequest, tryReadLogRequest } from "./log-request.ts";
 
 /**
  * The first and the last protobuf tag of the fields from `put` to `lease_checkpoint`. Nearly every entry starts with a tag in this
@@ -116,7 +115,7 @@ function rewriteEntries(
     const hasOneForm = data.length === 0 || (data[0]! >= putTag && data[0]! <= leaseCheckpointTag);
     if (type !== EntryType.normal || hasOneForm) continue;
 
-    const request = readOrUndefined(data);
+    const request = tryReadLogRequest(data);
     const rewritten = request === undefined ? data : rewrite(request, data);
     if (rewritten === undefined) return undefined;
     if (rewritten === data) continue;
@@ -125,19 +124,6 @@ function rewriteEntries(
     changed[i]!.data = rewritten;
   }
   return changed ?? entries;
-}
-
-/**
- * Decodes a request, or returns undefined if this release cannot decode it. The error is reported later, by the member that
- * applies the entry.
- */
-function readOrUndefined(data: Uint8Array): LogRequest | undefined {
-  try {
-    return readLogRequest(data);
-  } catch (error) {
-    if (error instanceof DecodeError) return undefined;
-    throw error;
-  }
 }
 
 type RequestOfV3 = Exclude<LogRequest, { readonly request: Request }>;

@@ -17,7 +17,7 @@ export {
   kindsOf,
   snapshotPrefixesOf,
 } from "./extension.ts";
-export { readLogRequest } from "./log-request.ts";
+export { readLogRequest, tryReadLogRequest } from "./log-request.ts";
 export { type CommittedChange, decodeCommittedChange } from "./membership-change.ts";
 export { replicatedSetting, type Setting } from "./replicated-setting.ts";
 export { type AppliedRequest, StateMachine } from "./state-machine.ts";

@@ -49,6 +49,16 @@ export function readLogRequest(data: Uint8Array, known?: KnownRequests): LogRequ
   return view.field === "range" ? (carriedIn(view.raw) ?? view) : view;
 }
 
+/** Like `readLogRequest`, but returns undefined if the data cannot be decoded. The member that applies the entry reports that. */
+export function tryReadLogRequest(data: Uint8Array): LogRequest | undefined {
+  try {
+    return readLogRequest(data);
+  } catch (error) {
+    if (error instanceof DecodeError) return undefined;
+    throw error;
+  }
+}
+
 /** Wraps an entry's data in a range request, which is a no-op for Go etcd and which this implementation unwraps. */
 export function carry(data: Uint8Array, headerId: bigint): Uint8Array {
   const raw = RangeRequest.encode(RangeRequest.create({ key: data, rangeEnd: carrierEnd }));

@@ -17,6 +17,7 @@ import {
   ExtensionRequest,
   etcdError,
   type InternalRequestField,
+  type InternalRequestView,
   LeaseCheckpointRequest,
   LeaseGrantRequest,
   LeaseRevokeRequest,
@@ -61,8 +62,8 @@ type Appliers = {
   ) => AppliedResponses[Field];
 };
 
-/** An applied entry: its request ID, its outcome, and its request type (the v3 field or v2 method). */
-export type AppliedRequest = [id: bigint, outcome: Outcome, request: string];
+/** An applied entry: its request ID, its outcome, its request type (the v3 field or v2 method), and the decoded entry of a v3 request. */
+export type AppliedRequest = [id: bigint, outcome: Outcome, request: string, view?: InternalRequestView];
 
 /** The requests that can delete any number of keys, and are therefore applied in slices, yielding to the event loop in between. */
 type SlicedField = "deleteRange" | "txn" | "leaseRevoke";
@@ -148,17 +149,17 @@ export class StateMachine {
         // Run the first slice inside this `try`, because it makes all the checks that can reject the request.
         const slices = this.#slicesOf(field, raw, from);
         const step = slices.next();
-        if (step.done === true) return [id, { error: undefined, response: step.value }, field];
-        return rest(slices, { id, field });
+        if (step.done === true) return [id, { error: undefined, response: step.value }, field, read];
+        return rest(slices, read, field);
       }
 
       const response =
         field === "extension"
           ? this.#applyExtension(raw, from, data)
           : this.#appliers[field as keyof Appliers](raw, from);
-      return [id, { error: undefined, response }, field];
+      return [id, { error: undefined, response }, field, read];
     } catch (error) {
-      return [id, refused(error), field];
+      return [id, refused(error), field, read];
     }
   }
 
@@ -368,8 +369,8 @@ export class StateMachine {
 }
 
 /** Runs the remaining slices of a request that has begun to apply. The request can no longer be rejected, so every error is fatal. */
-function* rest(slices: Slices<unknown>, { id, field }: { id: bigint; field: SlicedField }): Slices<AppliedRequest> {
-  return [id, { error: undefined, response: yield* slices }, field];
+function* rest(slices: Slices<unknown>, view: InternalRequestView, field: SlicedField): Slices<AppliedRequest> {
+  return [view.id, { error: undefined, response: yield* slices }, field, view];
 }
 
 function reject(error: EtcdError | undefined): void {

@@ -173,6 +173,7 @@ const operations = [
   row("-?xxx+", services.Quota.RateLimitSet),
   row("-?xxx+", services.Quota.RateLimitDelete),
   row("-?xxx+", services.Quota.RateLimitList),
+  row("++++++", services.Requests.Position),
   row("++++++", Health.Check),
   row("++++++", Health.List),
   row("++++++", Health.Watch),

@@ -1,0 +1,173 @@
+/**
+ * A write that carries a request ID, and so can be sent again when its member fails or stays silent (ADR 0037). Each attempt is a
+ * `UnaryCall`, which itself retries only what no member has processed. Earlier attempts stay open, and the first result wins.
+ *
+ * Invariant: while an attempt with an ID may take effect, the write is sent only with that ID, and only to members that honour it.
+ * Bounds: at most one open attempt for each endpoint; no new attempt after the deadline or `retryTimeoutMs`.
+ */
+import { grpcCodes, methodRulesOf, wireErrors } from "@etcd-ts/proto";
+import { Backoff } from "./backoff.ts";
+import type { Connection } from "./connection.ts";
+import type { RequestName } from "./credentials.ts";
+import { EtcdError } from "./etcd-error.ts";
+import { resendAfterMs } from "./log-position.ts";
+import { leavesDoubt, nextStep } from "./resend-rules.ts";
+import { type CallContext, type Naming, UnaryCall, type UnaryRequest } from "./unary-call.ts";
+
+const backoff = { minMs: 25, maxMs: 500 } as const;
+
+/** An in-flight write with a request ID, including all its attempts. */
+export class NamedWrite<Response> implements Naming<Response> {
+  readonly #context: CallContext;
+  readonly #request: UnaryRequest<Response>;
+  readonly #randomId: () => string;
+  readonly #startedMs: number;
+  #attempts: UnaryCall<Response>[] = [];
+  #name: RequestName | undefined;
+  /** The error of the latest attempt that has ended and may take effect. */
+  #doubt: EtcdError | undefined;
+  #refusalCount = 0;
+  #restartCount = 0;
+  #backoff: Backoff | undefined;
+  #timer: { cancel(): void } | undefined;
+
+  constructor(context: CallContext, request: UnaryRequest<Response>, randomId: () => string) {
+    this.#context = context;
+    this.#request = request;
+    this.#randomId = randomId;
+    this.#startedMs = context.clock.nowMs();
+  }
+
+  /** Makes the first attempt. */
+  start(): void {
+    this.#open(this.#request).start();
+  }
+
+  nameFor(attempt: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined {
+    if (this.#doubt === undefined && this.#attempts.length === 1) {
+      // Nothing can take effect yet, so this attempt is free to choose.
+      this.#name = position === undefined ? undefined : { id: this.#randomId(), position };
+      this.#request.onSend?.();
+    } else if (position === undefined) {
+      return new EtcdError(wireErrors.requestIdUnsupported, { endpoint: attempt.connection?.target.url });
+    }
+
+    this.#timer?.cancel();
+    if (this.#name !== undefined && this.#context.pool.size > 1) {
+      this.#timer = this.#context.clock.setTimer(resendAfterMs, () => this.#onSilence(attempt));
+    }
+    return this.#name;
+  }
+
+  onFinalError(attempt: UnaryCall<Response>): void {
+    this.#closeAllBut(attempt);
+    this.#doubt = undefined;
+    this.#name = undefined;
+  }
+
+  onSuccess(attempt: UnaryCall<Response>, response: Response): void {
+    // A resend has made another member the preferred one, which may be the one that has failed.
+    if (this.#attempts.length > 1) this.#context.pool.prefer(attempt.connection!);
+    this.#closeAllBut(undefined);
+    this.#request.resolve(response);
+  }
+
+  onFailure(attempt: UnaryCall<Response>, error: EtcdError): void {
+    if (!this.#attempts.includes(attempt)) return;
+    this.#attempts = this.#attempts.filter((open) => open !== attempt);
+    if (this.#name === undefined || attempt.isCancelled) return this.#fail(error);
+
+    const isInDoubt = attempt.mayBeProcessed && leavesDoubt(error);
+    const step = nextStep({
+      error,
+      isInDoubt,
+      wasInDoubt: this.#doubt !== undefined,
+      hasOpenAttempts: this.#attempts.length > 0,
+      hasUntriedMembers: (isInDoubt ? this.#refusalCount : ++this.#refusalCount) < this.#context.pool.size,
+      isOverdue: this.#isOverdue,
+    });
+    if (isInDoubt) this.#doubt = error;
+
+    switch (step) {
+      case "resend":
+        this.#backoff ??= new Backoff(this.#context.random, backoff);
+        return this.#resend(attempt.connection, this.#backoff.next());
+      case "restart":
+        return this.#restart(attempt.connection, error);
+      case "wait":
+        return;
+      case "fail":
+        return this.#fail(error);
+      case "unknown":
+        return this.#giveUp(error);
+    }
+  }
+
+  /** Whether it is too late for another attempt. */
+  get #isOverdue(): boolean {
+    const { clock, retryTimeoutMs } = this.#context;
+    return clock.nowMs() - this.#startedMs >= (this.#request.options.timeoutMs ?? retryTimeoutMs);
+  }
+
+  #onSilence(attempt: UnaryCall<Response>): void {
+    // Decide once pending input is read, so that a stall of this process is not mistaken for a silent member.
+    this.#context.clock.endOfTurn(() => {
+      const hasRoom = this.#attempts.length < this.#context.pool.size;
+      if (hasRoom && attempt.isInFlight && this.#name !== undefined && !this.#isOverdue)
+        this.#resend(attempt.connection, 0);
+    });
+  }
+
+  #resend(failed: Connection | undefined, delayMs: number): void {
+    if (failed !== undefined) this.#context.pool.avoid(failed);
+    this.#open(this.#remaining()).start(delayMs);
+  }
+
+  /** Begins again, once with a new position, and then as a write without an ID. */
+  #restart(refusing: Connection | undefined, error: EtcdError): void {
+    refusing?.client?.position.expire();
+    this.#name = undefined;
+    if (error.code === "requestIdTooOld" && this.#restartCount++ === 0) this.#open(this.#remaining()).start();
+    else this.#continueUnnamed();
+  }
+
+  /** Ends a write whose outcome cannot be found out. Lease calls are harmless to repeat, and are repeated as they are without IDs. */
+  #giveUp(cause: EtcdError): void {
+    if (methodRulesOf(this.#request.method.path).retry === "repeat" && !this.#isOverdue) return this.#continueUnnamed();
+
+    const text = `the request may or may not have been applied: a further attempt failed with "${cause.message}"`;
+    this.#fail(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: cause.endpoint, cause }));
+  }
+
+  #continueUnnamed(): void {
+    this.#closeAllBut(undefined);
+    new UnaryCall(this.#context, this.#remaining()).start();
+  }
+
+  #fail(error: EtcdError): void {
+    this.#closeAllBut(undefined);
+    this.#request.reject(error);
+  }
+
+  #open(request: UnaryRequest<Response>): UnaryCall<Response> {
+    const attempt = new UnaryCall(this.#context, request, this);
+    this.#attempts.push(attempt);
+    return attempt;
+  }
+
+  /** Returns the request with the time that is left until its deadline. */
+  #remaining(): UnaryRequest<Response> {
+    const { options } = this.#request;
+    if (options.timeoutMs === undefined) return this.#request;
+
+    const timeoutMs = this.#startedMs + options.timeoutMs - this.#context.clock.nowMs();
+    return { ...this.#request, options: { ...options, timeoutMs } };
+  }
+
+  #closeAllBut(kept: UnaryCall<Response> | undefined): void {
+    const attempts = this.#attempts;
+    this.#attempts = kept === undefined ? [] : [kept];
+    this.#timer?.cancel();
+    for (const attempt of attempts) if (attempt !== kept) attempt.abandon();
+  }
+}
