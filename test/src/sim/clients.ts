@@ -6,6 +6,7 @@ import { CompareResult, CompareTarget, type MethodInfo, type ResponseHeader, ser
 import { txnOf } from "./build-request.ts";
 import type { AnyCall, History } from "./history.ts";
 import type { Answer } from "./local-calls.ts";
+import type { NamedWrites, WriteDone } from "./named-writes.ts";
 import { methods, type Request, requestOf } from "./request-of.ts";
 import type { Life, SimulatedHost } from "./simulated-host.ts";
 import type { CallSpec, TxnSpec, UnrecordedSpec } from "./step.ts";
@@ -22,6 +23,7 @@ export interface Target {
 export class Clients {
   readonly #world: World;
   readonly #history: History;
+  readonly #named: NamedWrites;
   /** The highest revision that any client has seen. */
   latest = 1;
   /** The highest revision that the observer (the watch on all keys) has received. No valid compaction exceeds it. */
@@ -29,7 +31,8 @@ export class Clients {
   /** Called when a request has been sent, and again when its response has arrived. */
   onCall: (call: AnyCall) => void = () => {};
 
-  constructor(world: World, history: History) {
+  constructor(world: World, history: History, named: NamedWrites) {
+    this.#named = named;
     this.#world = world;
     this.#history = history;
   }
@@ -66,6 +69,14 @@ export class Clients {
     } as unknown as AnyCall;
     this.#history.calls.push(call);
     this.onCall(call);
+
+    const namedDone: WriteDone = (response, from) => {
+      call.host = from.index;
+      call.life = from.life.number;
+      this.#done(call, from.life, response);
+    };
+    if (this.#named.send(call, life, namedDone)) return;
+
     const done = (response: Answer<AnyCall["response"]>) => this.#done(call, life, response);
     life.clock.enter(() => start(life, { kind, request } as Request, done));
   }

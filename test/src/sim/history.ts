@@ -48,9 +48,10 @@ export type CallKind = keyof CallTypes;
 export interface Call<Kind extends CallKind = CallKind> {
   readonly kind: Kind;
   readonly step: number;
-  readonly host: number;
-  /** Identifies the run of the host's process that received the call. It increases with each restart. */
-  readonly life: number;
+  /** The host that received the call. If a write was sent to several, it is the one that responded. */
+  host: number;
+  /** Identifies the run of that host's process. It increases with each restart. */
+  life: number;
   readonly request: CallTypes[Kind][0];
   readonly calledAt: number;
   readonly calledMs: number;

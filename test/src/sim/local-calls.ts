@@ -2,13 +2,13 @@
  * A gRPC server without a network: the v3 API registers its handlers here, and the simulation calls them with encoded
  * messages. Simulated requests thus take the same path through checks, quota, log and encoding as real ones.
  */
-import type { MethodInfo } from "@etcd-ts/proto";
+import { type MethodInfo, requestMetadata } from "@etcd-ts/proto";
 import { Metadata, type ReplyPieces, type StreamCall, type UnaryCall } from "@etcd-ts/wire";
 
-/** Result of a call: a response, or the error's text. */
+/** Result of a call: a response, or the error's text. `isFinal` is set if the error is the result of a request with an ID. */
 export type Answer<Response> =
   | { readonly ok: true; readonly response: Response }
-  | { readonly ok: false; readonly code: number; readonly text: string };
+  | { readonly ok: false; readonly code: number; readonly text: string; readonly isFinal?: boolean };
 
 const internal = 13;
 /** Returns the peer info of a client with a user's certificate. The name is irrelevant while authentication is disabled. */
@@ -26,6 +26,12 @@ export interface Tampering {
   response?(path: string, response: unknown, request: unknown): unknown;
   /** Returns the messages that the client receives in place of one message of a response stream. */
   message?(path: string, message: unknown): unknown[];
+}
+
+/** The user who makes a call, by default root, and the call's metadata. */
+export interface CallSettings {
+  readonly user?: string;
+  readonly metadata?: Metadata;
 }
 
 /** Registers gRPC handlers by path, and calls them in process. */
@@ -46,13 +52,14 @@ export class LocalCalls {
     this.#streams.set(path, handler);
   }
 
-  /** Calls a unary method as `user`, by default root. `done` is called at most once. */
+  /** Calls a unary method as the user that `as` names, or with its settings. `done` is called at most once. */
   call<Request, Response>(
     method: MethodInfo<Request, Response>,
     request: Request,
     done: (response: Answer<Response>) => void,
-    user?: string,
+    as: string | CallSettings = {},
   ): void {
+    const { user, metadata = Metadata.empty }: CallSettings = typeof as === "string" ? { user: as } : as;
     const { path } = method;
     const sent = (this.#tampering.request?.(path, request) ?? request) as Request;
     const succeed = (message: Uint8Array) => {
@@ -62,6 +69,7 @@ export class LocalCalls {
     this.#unary.get(method.path)!({
       ...callParts(method.path),
       ...(user === undefined ? {} : { peer: peerNamed(user) }),
+      metadata,
       message: method.request.encode(sent),
       reply: succeed,
       replyWith: (sizeBytes, encode) => {
@@ -71,7 +79,10 @@ export class LocalCalls {
       },
       replyInPieces: (sizeBytes) =>
         collectPieces(sizeBytes, succeed, () => done({ ok: false, code: internal, text: "an answer was given up" })),
-      fail: ({ code, message }) => done({ ok: false, code, text: message }),
+      fail: ({ code, message: text, metadata: trailers }) => {
+        const isFinal = trailers?.get(requestMetadata.outcome) === "final";
+        done(isFinal ? { ok: false, code, text, isFinal } : { ok: false, code, text });
+      },
     });
   }
 

@@ -8,6 +8,8 @@ import type { Plan } from "./step.ts";
 export type ClusterSettings = Pick<Plan, "bootstrapMembers" | "snapshotCount" | "tickAdvance" | "preVote"> &
   Partial<Pick<Plan, "tuning">>;
 
+type Tuning = Pick<Plan, "tuning" | "memoryLimitBytes" | "usesEtcdFormats" | "namedPercent" | "releases">;
+
 /** Returns the settings of a host's member. */
 export function memberOptions(cluster: ClusterSettings, index: number): MemberOptions {
   const { bootstrapMembers, snapshotCount, tickAdvance, preVote, tuning } = cluster;
@@ -47,7 +49,7 @@ export function memberOptions(cluster: ClusterSettings, index: number): MemberOp
 }
 
 /** Chooses the sizes and intervals of a schedule's members. */
-export function drawTuning(seed: number): Pick<Plan, "tuning" | "memoryLimitBytes" | "usesEtcdFormats"> {
+export function drawTuning(seed: number): Tuning {
   const random = new SeededRandom(seed * 11 + 13_000_000);
   const pick = <T>(...from: readonly T[]) => from[random.below(from.length)]!;
 
@@ -75,5 +77,11 @@ export function drawTuning(seed: number): Pick<Plan, "tuning" | "memoryLimitByte
 
   // etcd's snapshot format has the v2 keys only before 3.6.
   const usesEtcdFormats = pick(false, false, false, false, true);
-  return { tuning: usesEtcdFormats ? { ...tuning, version: "3.5.21" } : tuning, memoryLimitBytes, usesEtcdFormats };
+
+  const namedPercent = pick(0, 30, 60, 90);
+  const releases = pick("current", "current", "current", "mixed", "misreported");
+  const namedRequestLimits = { windowCount: pick(3, 16, 1_000, 1_000), resultBytes: pick(4, 16, 1_024) * 1024 };
+
+  const all = { ...tuning, namedRequestLimits, ...(usesEtcdFormats && { version: "3.5.21" }) };
+  return { tuning: all, memoryLimitBytes, usesEtcdFormats, namedPercent, releases };
 }

@@ -14,8 +14,9 @@ import type {
   PeerRequest,
   PeerResponse,
 } from "@etcd-ts/server";
-import { extensionKinds, forwardTypes, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
+import { extensionKinds, forwardTypes, isForward, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
+import type { ReleaseMix } from "./step.ts";
 import type { World } from "./world.ts";
 
 /** The network's fault rates, in thousandths. */
@@ -50,12 +51,16 @@ interface Station {
   /** The host index of each known member, by member ID. */
   readonly indexes: Map<bigint, number>;
   readonly links: WireLinks;
+  /** Whether the process stands in for a release that does not know request IDs. */
+  readonly isOld: boolean;
 }
 
 /** The links between all simulated hosts. */
 export class Network {
   readonly #world: World;
   readonly #random: SeededRandom;
+  /** Chooses the release of each process. */
+  readonly #releaseRandom: SeededRandom;
   readonly #responseTimeoutMs: number;
   readonly #stations = new Map<number, Station>();
   readonly #cut = new Set<string>();
@@ -64,6 +69,7 @@ export class Network {
   #weather = fair;
   /** Whether members forward plain proposals and send bbolt snapshots, as they do to Go members. */
   usesEtcdFormats = false;
+  releases: ReleaseMix = "current";
   /** Called with each Raft message as it leaves the host with this index, whether or not it will arrive. */
   readonly sendListeners: ((index: number, message: Message) => void)[] = [];
 
@@ -72,6 +78,7 @@ export class Network {
     this.#responseTimeoutMs = responseTimeoutMs;
     this.#world = world;
     this.#random = new SeededRandom(seed);
+    this.#releaseRandom = new SeededRandom(seed * 13 + 17_000_000);
   }
 
   /** Returns the peer URL of the host with this index. */
@@ -109,6 +116,11 @@ export class Network {
     this.#repairedMs = this.#world.clock.nowMs();
   }
 
+  /** Returns whether the latest process of a host checks request IDs. */
+  checksRequestIds(index: number): boolean {
+    return this.#stations.get(index)?.isOld !== true;
+  }
+
   /** Returns the client for requests of a member that is not on the network yet. */
   clientOf(index: number, life: NetworkedProcess): PeerClient {
     return { ask: (url, request) => this.#ask({ index, life }, Network.indexOf(url), request) };
@@ -119,8 +131,11 @@ export class Network {
     const sinceMs = this.#world.clock.nowMs();
     const indexes = new Map<bigint, number>();
     const links = new WireLinks(identity.memberId);
-    const station: Station = { index, life, identity, sinceMs, receiver: undefined, indexes, links };
-    const release = { version: identity.version, isOurs: true, extensions: extensionKinds };
+    const isOld = this.releases !== "current" && this.#releaseRandom.below(3) === 0;
+    const station: Station = { index, life, identity, sinceMs, receiver: undefined, indexes, links, isOld };
+    const likeGo = { version: identity.version, isOurs: true, extensions: extensionKinds };
+    const earlier = { ...likeGo, acceptsForwards: true } as const;
+    const current = { ...earlier, checksRequestIds: true } as const;
     this.#stations.set(index, station);
     return {
       start: (receiver) => {
@@ -135,7 +150,10 @@ export class Network {
       request: (id, request) => this.#ask(station, indexes.get(id), request),
       ask: (url, request) => this.#ask(station, Network.indexOf(url), request),
       activeSinceMs: (id) => this.#activeSinceMs(station, indexes.get(id)),
-      releaseOf: () => (this.usesEtcdFormats ? release : { ...release, acceptsForwards: true }),
+      releaseOf: (id) => {
+        if (this.usesEtcdFormats) return likeGo;
+        return this.releases === "mixed" && !this.checksRequestIds(indexes.get(id) ?? -1) ? earlier : current;
+      },
       close: async () => {
         if (this.#stations.get(index) === station) this.#stations.delete(index);
       },
@@ -151,7 +169,7 @@ export class Network {
     const copies = mayRepeat && this.#happens(this.#weather.duplicateShare) ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) this.#carry(from, to, message);
 
-    if (message.type === forwardTypes.forward && this.#happens(replayShare))
+    if (isForward(message.type) && this.#happens(replayShare))
       this.#world.clock.setTimer(this.#random.below(replayMsMax), () => this.#carry(from, to, message));
   }
 
@@ -165,6 +183,8 @@ export class Network {
         this.#later(from.life, () => from.receiver?.onGone(message.to));
       return;
     }
+    if (target.isOld && message.type === forwardTypes.namedForward) return;
+
     const carried = from.links.carry(message, target);
     this.#world.clock.setTimer(this.#delayMs(), () => {
       if (this.#stations.get(to) !== target) return;

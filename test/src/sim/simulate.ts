@@ -15,6 +15,7 @@ import type { History, WatchLog } from "./history.ts";
 import { ClusterInvariants } from "./invariants/cluster-invariants.ts";
 import { JournalSimulation } from "./journal-simulation.ts";
 import { memberOptions } from "./member-options.ts";
+import { NamedWrites } from "./named-writes.ts";
 import { linksOf, Network } from "./network.ts";
 import { Operator } from "./operator.ts";
 import type { Pulse } from "./pulse.ts";
@@ -80,6 +81,7 @@ class Simulation {
   readonly #complaints: string[] = [];
   readonly #history: History = { calls: [], observer: logOf(-1, watchAll), watches: [] };
   readonly #clients: Clients;
+  readonly #named: NamedWrites;
   readonly #network: Network;
   readonly #hosts: SimulatedHost[];
   readonly #operator: Operator;
@@ -97,8 +99,10 @@ class Simulation {
     this.#world = new World(pulse);
     this.#network = new Network(this.#world, plan.seed);
     this.#network.usesEtcdFormats = plan.usesEtcdFormats;
-    this.#clients = new Clients(this.#world, this.#history);
+    this.#network.releases = plan.releases;
     const around = { world: this.#world, hosts: () => this.#hosts, complain: (text: string) => this.#complain(text) };
+    this.#named = new NamedWrites({ ...around, network: this.#network, seed: plan.seed, percent: plan.namedPercent });
+    this.#clients = new Clients(this.#world, this.#history, this.#named);
     this.#journal = plan.journal === true ? new JournalSimulation({ ...around, seed: plan.seed }) : undefined;
     this.#witness = plan.witness === true ? new WitnessSimulation({ ...around, seed: plan.seed }) : undefined;
     const observed = { ...around, network: this.#network, witness: this.#witness, isOnJournal: plan.journal === true };
@@ -161,6 +165,7 @@ class Simulation {
   }
 
   async #conclude(): Promise<void> {
+    this.#named.stop();
     this.#aims.heal();
     this.#network.heal();
     this.#journal?.heal();

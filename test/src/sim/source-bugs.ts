@@ -104,6 +104,33 @@ export const sourceBugs: readonly SourceBug[] = [
     seed: 5,
     complaint: /but a renewal promised/,
   },
+  {
+    name: "unchecked-request-id",
+    file: "server/dist/member/raft/named-appender.js",
+    find: "!named.reserve(request.name, status)",
+    replace: "false",
+    hosts: 3,
+    seed: 1,
+    complaint: /a request ID was applied twice/,
+  },
+  {
+    name: "request-id-beyond-window",
+    file: "server/dist/member/named/named-requests.js",
+    find: "index >= firstIndex && revision >= this.#baseRevision",
+    replace: "true",
+    hosts: 3,
+    seed: 1,
+    complaint: /a request ID was applied twice/,
+  },
+  {
+    name: "request-id-of-earlier-term",
+    file: "server/dist/member/raft/named-appender.js",
+    find: "this.#appliedTerm === this.#parts.node.basicStatus().term",
+    replace: "true",
+    hosts: 3,
+    seed: 1,
+    complaint: /a request ID was applied twice/,
+  },
 ];
 
 /** Returns the bug with this name. Throws if there is none. */

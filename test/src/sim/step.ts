@@ -187,6 +187,12 @@ export interface ForcedStartPlan {
   readonly lastMs: number;
 }
 
+/**
+ * Whether every process checks request IDs (`current`), or some run a release that does not. Their peers know that (`mixed`), or
+ * mistake them for the current release (`misreported`).
+ */
+export type ReleaseMix = "current" | "mixed" | "misreported";
+
 /** A simulation schedule: the cluster's settings, and the steps to run. */
 export interface Plan {
   readonly seed: number;
@@ -200,6 +206,9 @@ export interface Plan {
   readonly memoryLimitBytes: number | undefined;
   /** Whether members treat each other as Go members in two respects: they forward plain proposals, and send bbolt snapshots. */
   readonly usesEtcdFormats: boolean;
+  /** The percentage of writes that carry a request ID, and are sent to several members. */
+  readonly namedPercent: number;
+  readonly releases: ReleaseMix;
   /** Whether members shorten the wait for their first election (`--initial-election-tick-advance`). */
   readonly tickAdvance: boolean;
   /** Whether members use pre-vote, which is off by default in 3.4. */

@@ -66,6 +66,7 @@ export type {
 export {
   DiskError,
   forwardTypes,
+  isForward,
   ObjectStoreError,
   objectStoreContract,
   type PeerRelease,
