@@ -16,6 +16,7 @@ function fixture(range?: () => Partial<RangeResponse>) {
   const methods = Object.values(services).flatMap((service) => Object.values(service)) as MethodInfo<never, never>[];
   members.add("one", (server) => {
     for (const { path, kind, request } of methods) {
+      if (path === services.Requests.Position.path) continue;
       const refusal = { code: 9, message: "recorded" };
       const record = (message: Uint8Array) => requests.push(request.decode(new Uint8Array(message)));
       if (kind === "unary") {

@@ -1,5 +1,5 @@
 /** Sends unary and streaming calls to a cluster: selects a member, attaches the auth token, and fails over where that is safe. */
-import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata, services } from "@etcd-ts/proto";
+import { grpcCodes, type MethodInfo, methodRulesOf, services } from "@etcd-ts/proto";
 import type { WireClock } from "@etcd-ts/wire";
 import type { Warnings } from "../arguments/index.ts";
 import type { ClientPorts, Target } from "../ports/index.ts";
@@ -109,16 +109,10 @@ export class Caller {
       const call = { method, message, options, only, resolve, reject, onSend };
 
       const { randomId } = this.ports;
-      const isNamed = randomId !== undefined && this.#takesRequestId(method.path, options);
-      (isNamed ? new NamedWrite(this.#context, call, randomId) : new UnaryCall(this.#context, call)).start();
+      const isNamed = this.#options.requestIds && only === undefined && methodRulesOf(method.path).takesRequestId;
+      if (isNamed && randomId !== undefined) new NamedWrite(this.#context, call, randomId).start();
+      else new UnaryCall(this.#context, call).start();
     }).catch(throwAtCaller);
-  }
-
-  /** Returns whether the client gives a call a request ID. It does not if the call is bound to one member, or has its own ID. */
-  #takesRequestId(path: string, { endpoint, metadata }: CallOptions): boolean {
-    if (!this.#options.requestIds || endpoint !== undefined || methodRulesOf(path).takesRequestId !== true)
-      return false;
-    return metadata === undefined || !Object.keys(metadata).some((name) => name.toLowerCase() === requestMetadata.id);
   }
 
   /**

@@ -17,6 +17,7 @@ export interface EtcdErrorOptions {
   readonly code?: ErrorCode;
   readonly compactRevision?: number;
   readonly retryAfterMs?: number | undefined;
+  readonly isFinal?: boolean;
 }
 
 /** The error of a failed call, watch, lease or lock. Test `code` to handle it; if a member sent it, `message` is etcd's own text. */
@@ -30,6 +31,8 @@ export class EtcdError extends Error {
   readonly compactRevision: number | undefined;
   /** How long to wait before a retry, if a rate limit or an overloaded member rejected the request without processing it. */
   readonly retryAfterMs: number | undefined;
+  /** Whether the error is the result of a write with a request ID, which every attempt with that ID gets. */
+  readonly isFinal: boolean;
 
   constructor(status: { readonly grpc: number; readonly text: string }, options: EtcdErrorOptions = {}) {
     super(status.text, options.cause === undefined ? undefined : { cause: options.cause });
@@ -38,6 +41,7 @@ export class EtcdError extends Error {
     this.endpoint = options.endpoint;
     this.compactRevision = options.compactRevision;
     this.retryAfterMs = options.retryAfterMs;
+    this.isFinal = options.isFinal === true;
   }
 }
 

@@ -5,8 +5,9 @@
  * Invariant: while an attempt with an ID may take effect, the write is sent only with that ID, and only to members that honour it.
  * Bounds: at most one open attempt for each endpoint; no new attempt after the deadline or `retryTimeoutMs`.
  */
-import { grpcCodes, methodRulesOf, wireErrors } from "@etcd-ts/proto";
+import { grpcCodes, methodRulesOf, requestMetadata, wireErrors } from "@etcd-ts/proto";
 import { Backoff } from "./backoff.ts";
+import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
@@ -23,6 +24,8 @@ export class NamedWrite<Response> implements Naming<Response> {
   readonly #randomId: () => string;
   readonly #startedMs: number;
   #attempts: UnaryCall<Response>[] = [];
+  /** The name that the application has chosen. The write is never sent under another, or without one. */
+  readonly #ownName: RequestName | undefined;
   #name: RequestName | undefined;
   /** The error of the latest attempt that has ended and may take effect. */
   #doubt: EtcdError | undefined;
@@ -33,7 +36,9 @@ export class NamedWrite<Response> implements Naming<Response> {
 
   constructor(context: CallContext, request: UnaryRequest<Response>, randomId: () => string) {
     this.#context = context;
-    this.#request = request;
+    this.#ownName = ownNameIn(request.options);
+    this.#name = this.#ownName;
+    this.#request = this.#ownName === undefined ? request : { ...request, options: withoutName(request.options) };
     this.#randomId = randomId;
     this.#startedMs = context.clock.nowMs();
   }
@@ -44,7 +49,7 @@ export class NamedWrite<Response> implements Naming<Response> {
   }
 
   nameFor(attempt: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined {
-    if (this.#doubt === undefined && this.#attempts.length === 1) {
+    if (this.#ownName === undefined && this.#doubt === undefined && this.#attempts.length === 1) {
       // Nothing can take effect yet, so this attempt is free to choose.
       this.#name = position === undefined ? undefined : { id: this.#randomId(), position };
       this.#request.onSend?.();
@@ -59,7 +64,10 @@ export class NamedWrite<Response> implements Naming<Response> {
     return this.#name;
   }
 
-  onFinalError(attempt: UnaryCall<Response>): void {
+  onFinalError(attempt: UnaryCall<Response>, error: EtcdError): void {
+    if (this.#ownName !== undefined) return this.#fail(error);
+
+    // The attempt may go on under a new ID, for example after it has logged in again.
     this.#closeAllBut(attempt);
     this.#doubt = undefined;
     this.#name = undefined;
@@ -93,7 +101,7 @@ export class NamedWrite<Response> implements Naming<Response> {
         this.#backoff ??= new Backoff(this.#context.random, backoff);
         return this.#resend(attempt.connection, this.#backoff.next());
       case "restart":
-        return this.#restart(attempt.connection, error);
+        return this.#ownName === undefined ? this.#restart(attempt.connection, error) : this.#fail(error);
       case "wait":
         return;
       case "fail":
@@ -133,7 +141,8 @@ export class NamedWrite<Response> implements Naming<Response> {
 
   /** Ends a write whose outcome cannot be found out. Lease calls are harmless to repeat, and are repeated as they are without IDs. */
   #giveUp(cause: EtcdError): void {
-    if (methodRulesOf(this.#request.method.path).retry === "repeat" && !this.#isOverdue) return this.#continueUnnamed();
+    const isRepeatable = this.#ownName === undefined && methodRulesOf(this.#request.method.path).retry === "repeat";
+    if (isRepeatable && !this.#isOverdue) return this.#continueUnnamed();
 
     const text = `the request may or may not have been applied: a further attempt failed with "${cause.message}"`;
     this.#fail(new EtcdError({ grpc: grpcCodes.unavailable, text }, { endpoint: cause.endpoint, cause }));
@@ -170,4 +179,19 @@ export class NamedWrite<Response> implements Naming<Response> {
     this.#timer?.cancel();
     for (const attempt of attempts) if (attempt !== kept) attempt.abandon();
   }
+}
+
+/** Returns the request ID and position in a call's metadata, if it has an ID. The member reports a missing position. */
+function ownNameIn({ metadata }: CallOptions): RequestName | undefined {
+  if (metadata === undefined) return undefined;
+
+  const values = new Map(Object.entries(metadata).map(([name, value]) => [name.toLowerCase(), value]));
+  const id = values.get(requestMetadata.id);
+  return id === undefined ? undefined : { id, position: values.get(requestMetadata.position) ?? "" };
+}
+
+function withoutName(options: CallOptions): CallOptions {
+  const names: readonly string[] = [requestMetadata.id, requestMetadata.position];
+  const others = Object.entries(options.metadata ?? {}).filter(([name]) => !names.includes(name.toLowerCase()));
+  return { ...options, metadata: Object.fromEntries(others) };
 }

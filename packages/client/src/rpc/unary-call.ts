@@ -1,6 +1,6 @@
 /** A unary call with retries, as allowed by retry-rules.ts. It settles exactly once, and then holds no timer or listener. */
 import { grpcCodes, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
-import type { ClientCall, Metadata, UnaryResult, WireClock } from "@etcd-ts/wire";
+import type { ClientCall, Metadata, WireClock } from "@etcd-ts/wire";
 import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
@@ -43,8 +43,8 @@ export interface Naming<Response> {
    * is undefined if the member does not honour request IDs.
    */
   nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
-  /** Reports that the request was applied with an error, which no other attempt can change. The call then handles that error. */
-  onFinalError(call: UnaryCall<Response>): void;
+  /** Reports that the request was applied with an error, which no other attempt can change. Unless abandoned, the call then handles it. */
+  onFinalError(call: UnaryCall<Response>, error: EtcdError): void;
   onSuccess(call: UnaryCall<Response>, response: Response): void;
   onFailure(call: UnaryCall<Response>, error: EtcdError): void;
 }
@@ -220,9 +220,12 @@ export class UnaryCall<Response> {
       if (this.#sent !== sent) return;
       this.#endAttempt();
       if (result.ok) return this.#succeed(result.message);
-      this.#noteFailure(result);
+
       const { isUnprocessed } = result;
-      this.#fail(errorOf(result, target.url), { isUnprocessed, connection, token, sentMs: sent.atMs });
+      const error = errorOf(result, target.url);
+      this.mayBeProcessed = !isUnprocessed;
+      if (error.isFinal) this.#naming?.onFinalError(this, error);
+      if (!this.#isSettled) this.#fail(error, { isUnprocessed, connection, token, sentMs: sent.atMs });
     });
     if (token !== undefined) credentials.recheck(() => this.#sent === sent && this.#repeat());
     if (only !== undefined || pool.size === 1) return;
@@ -237,15 +240,6 @@ export class UnaryCall<Response> {
       this.#repeat();
     };
     client.movable.add(this.#onMove);
-  }
-
-  /** Records what a failed attempt says about the effect of the request. */
-  #noteFailure({ isUnprocessed, trailers }: Extract<UnaryResult, { ok: false }>): void {
-    if (isUnprocessed) this.mayBeProcessed = false;
-    if (!this.#isNamed || trailers.get(requestMetadata.outcome) !== "final") return;
-
-    this.#isNamed = false;
-    this.#naming?.onFinalError(this);
   }
 
   /** Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been applied. */
@@ -403,5 +397,6 @@ export function errorOf(
 ): EtcdError {
   const pushback = end.code === grpcCodes.resourceExhausted ? end.trailers?.get("grpc-retry-pushback-ms") : undefined;
   const retryAfterMs = pushback !== undefined && /^\d+$/.test(pushback) ? Number(pushback) : undefined;
-  return new EtcdError({ grpc: end.code, text: end.message }, { endpoint, retryAfterMs });
+  const isFinal = end.trailers?.get(requestMetadata.outcome) === "final";
+  return new EtcdError({ grpc: end.code, text: end.message }, { endpoint, retryAfterMs, isFinal });
 }

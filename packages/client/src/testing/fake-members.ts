@@ -1,15 +1,19 @@
 /** Fake members for tests: in-memory gRPC servers with scripted responses, and a transport that connects to them by host name. */
-import { type ByteStream, GrpcServer, streamPair } from "@etcd-ts/wire";
+import { type ByteStream, GrpcServer, streamPair, type WireClock } from "@etcd-ts/wire";
 import { NodeClock } from "@etcd-ts/wire/node";
 import type { ClientPorts, Target } from "../ports/index.ts";
 
 /** Fake servers by host name. Connections to any other host are refused. */
 export class FakeMembers {
-  readonly clock = new NodeClock();
+  readonly clock: WireClock;
   readonly #servers = new Map<string, GrpcServer>();
   #streams: { readonly host: string; readonly end: ByteStream }[] = [];
   /** The host of every connection attempt, in order. */
   readonly asked: string[] = [];
+
+  constructor(clock: WireClock = new NodeClock()) {
+    this.clock = clock;
+  }
 
   /** Adds a member; `setUp` registers its method handlers. */
   add(host: string, setUp: (server: GrpcServer) => void): void {

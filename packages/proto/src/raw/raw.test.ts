@@ -59,17 +59,18 @@ const arbitraryRequest = fc.constantFrom(...requestFields).chain((field) =>
     headerId: fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }),
     username: fc.string(),
     authRevision: fc.nat(),
+    name: fc.option(fc.uint8Array(), { nil: undefined }),
   }),
 );
 
 test("wrapInternalRequest() produces the same bytes as the full codec, and peekInternalRequest() extracts the request", () => {
   fc.assert(
-    fc.property(arbitraryRequest, ({ field, request, type, headerId, username, authRevision }) => {
+    fc.property(arbitraryRequest, ({ field, request, type, headerId, username, authRevision, name }) => {
       const encoded = type.encode(request);
-      const wrapped = wrapInternalRequest({ headerId, username, authRevision, field, raw: encoded });
-      const header = { id: headerId, username, authRevision };
+      const wrapped = wrapInternalRequest({ headerId, username, authRevision, name, field, raw: encoded });
+      const header = { id: headerId, username, authRevision, name };
       assert.deepEqual(wrapped, InternalRaftRequest.encode(InternalRaftRequest.create({ header, [field]: request })));
-      assert.deepEqual(peekInternalRequest(wrapped), { id: headerId, username, authRevision, field, raw: encoded });
+      assert.deepEqual(peekInternalRequest(wrapped), { ...header, field, raw: encoded });
     }),
     { numRuns: 300 },
   );
@@ -81,6 +82,7 @@ test("peekInternalRequest() returns an undefined field for a request from a late
     id: 7n,
     username: "",
     authRevision: 0,
+    name: undefined,
     field: undefined,
     raw: emptyBytes,
   });
