@@ -85,7 +85,10 @@ test("etcdctl sends a put again if its connection is lost before the response, a
   const relay = createServer((near) => {
     const far = connect(ports[0], "127.0.0.1");
     for (const socket of [near, far]) socket.on("error", () => {}).on("close", () => near.destroy() && far.destroy());
-    near.on("data", (chunk) => void (putCount += Number(chunk.includes("the value")))).pipe(far);
+    near.pipe(far);
+    near.on("data", (chunk) => {
+      if (chunk.includes("the value")) putCount++;
+    });
 
     // Lose the response to the first put, which is recognized by the previous value in it.
     far.on("data", (chunk) => (putCount === 1 && chunk.includes("old value") ? near.destroy() : near.write(chunk)));

@@ -2,7 +2,14 @@
  * In-process calls of the v3 API on behalf of a client, used by the Lock and Election services and by the JSON gateway.
  * They run through the same checks and handlers as calls from the network.
  */
-import { type EtcdError, errorCodeOfText, etcdError, type GrpcCode, type MethodInfo } from "@etcd-ts/proto";
+import {
+  type EtcdError,
+  errorCodeOfText,
+  etcdError,
+  type GrpcCode,
+  type MethodInfo,
+  requestMetadata,
+} from "@etcd-ts/proto";
 import type { GrpcStatus } from "@etcd-ts/wire";
 import type { V3Handlers } from "./call-gate.ts";
 import type { Caller } from "./caller.ts";
@@ -76,6 +83,9 @@ function unimplemented(path: string): LocalCallError {
 
 /** Converts a status to an `EtcdError` if its message is in the error table, and otherwise to a `LocalCallError`. */
 function errorOfStatus(status: GrpcStatus): EtcdError | LocalCallError {
+  // An `EtcdError` would lose the trailer.
+  if (status.metadata?.get(requestMetadata.outcome) !== undefined) return new LocalCallError(status);
+
   const code = errorCodeOfText(status.message);
   return code === undefined ? new LocalCallError(status) : etcdError(code, { grpc: status.code as GrpcCode });
 }

@@ -26,9 +26,9 @@ async function fixture() {
 function failureOf(call: Promise<unknown>): Promise<{ message: string; outcome: string | undefined }> {
   return call.then(
     () => assert.fail("the call has succeeded"),
-    ({ status }: LocalCallError) => ({
-      message: status.message,
-      outcome: status.metadata?.get("etcd-request-outcome"),
+    ({ message, status }: Error & Partial<LocalCallError>) => ({
+      message,
+      outcome: status?.metadata?.get("etcd-request-outcome"),
     }),
   );
 }

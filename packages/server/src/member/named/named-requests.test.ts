@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type EtcdError, PutRequest } from "@etcd-ts/proto";
-import { MessageType } from "@etcd-ts/raft";
+import type { Entry } from "@etcd-ts/raft";
 import { forwardTypes } from "../../ports/index.ts";
+import { tryReadLogRequest } from "../../state/apply/index.ts";
 import type { Member } from "../member.ts";
 import type { MemberOptions } from "../member-options.ts";
 import { BareCluster } from "../testing/index.ts";
@@ -14,6 +15,8 @@ function putOf(id: number, position: LogPosition) {
   const message = PutRequest.encode(PutRequest.create({ key: Uint8Array.of(1), prevKv: true }));
   return { message, name: encodeName({ id: `${id}`.padStart(32, "0"), position, field: "put", message })! };
 }
+
+const isPut = ({ data }: Entry) => tryReadLogRequest(data)?.field === "put";
 
 type Put = ReturnType<typeof putOf>;
 
@@ -132,6 +135,7 @@ test("a named write never reaches a leader in a form that an earlier release wou
   releaseOf.mock.mockImplementation((() => undefined) as never);
   assert.equal(await send(follower, putOf(1, position)), 2);
 
-  const types = new Set(carry.mock.calls.map(({ arguments: [message] }) => message.type));
-  assert.ok(types.has(forwardTypes.namedForward) && !types.has(forwardTypes.forward) && !types.has(MessageType.prop));
+  const sent = carry.mock.calls.map(({ arguments: [message] }) => message);
+  const withPut = sent.filter(({ from, entries }) => from === follower.memberId && entries.some(isPut));
+  assert.deepEqual(new Set(withPut.map(({ type }) => type)), new Set([forwardTypes.namedForward]));
 });
