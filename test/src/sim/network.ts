@@ -16,7 +16,6 @@ import type {
 } from "@etcd-ts/server";
 import { extensionKinds, forwardTypes, isForward, SeededRandom, WireLinks } from "@etcd-ts/server/testing";
 import type { ProcessClock } from "./process-clock.ts";
-import type { ReleaseMix } from "./step.ts";
 import type { World } from "./world.ts";
 
 /** The network's fault rates, in thousandths. */
@@ -26,6 +25,12 @@ export interface Weather {
   /** The maximum delay that is added to the normal latency. */
   readonly delayMs: number;
 }
+
+/**
+ * Whether every process checks request IDs (`current`), or some run a release that does not. Their peers know that (`mixed`), or
+ * mistake them for the current release (`misreported`).
+ */
+export type ReleaseMix = "current" | "mixed" | "misreported";
 
 const fair: Weather = { lossShare: 0, duplicateShare: 0, delayMs: 0 };
 const requestTimeoutMs = 1_000;

@@ -6,7 +6,7 @@
 import type { CompareResult, CompareTarget, FilterType, SortOrder, SortTarget } from "@etcd-ts/proto";
 import type { MemberOptions, V2Dialect } from "@etcd-ts/server";
 import type { AuthSpec } from "./auth-plan.ts";
-import type { Weather } from "./network.ts";
+import type { ReleaseMix, Weather } from "./network.ts";
 import type { CrashKind } from "./simulated-host.ts";
 import type { V2Spec } from "./v2-plan.ts";
 
@@ -186,12 +186,6 @@ export interface ForcedStartPlan {
   /** The time between sending the last writes and the loss of the other hosts. */
   readonly lastMs: number;
 }
-
-/**
- * Whether every process checks request IDs (`current`), or some run a release that does not. Their peers know that (`mixed`), or
- * mistake them for the current release (`misreported`).
- */
-export type ReleaseMix = "current" | "mixed" | "misreported";
 
 /** A simulation schedule: the cluster's settings, and the steps to run. */
 export interface Plan {

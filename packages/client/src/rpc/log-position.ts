@@ -1,5 +1,5 @@
 /**
- * What one HTTP/2 connection knows about request IDs: whether its member honours them, and a recent position in the log, which goes
+ * Tracks, for one HTTP/2 connection, whether its member honours them, and a recent position in the log, which goes
  * with every ID. The knowledge ends with the connection, because the member may come back as another release.
  *
  * The ages below only keep a position recent enough for a resend to be accepted. An old position is never unsafe.

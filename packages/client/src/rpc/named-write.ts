@@ -43,7 +43,7 @@ export class NamedWrite<Response> implements Naming<Response> {
     this.#startedMs = context.clock.nowMs();
   }
 
-  /** Makes the first attempt. */
+  /** Makes the first attempt, at the preferred member. */
   start(): void {
     this.#open(this.#request).start();
   }
