@@ -178,3 +178,14 @@ test("later writes wait for a paused apply, which may fail, or end after the sto
   assert.deepEqual(await pause(Promise.resolve(), true), [1, []]);
   assert.deepEqual(await pause(Promise.reject(new Error("broken"))), [1, ["broken"]]);
 });
+
+test("a follower whose disk hangs drops the leader's appends before the WAL's queue is full", () => {
+  const { writes, receive, complete } = fixture();
+  const append = { ...atEnd, entries: [twelfth] };
+  for (let probe = 0; probe < 5_000; probe++) receive("app", append);
+  assert.equal(writes.length, 4096);
+
+  complete();
+  receive("app", append);
+  assert.equal(writes.length, 4097);
+});

@@ -39,6 +39,12 @@ import { isSuperseded, Outbox } from "./outbox.ts";
 import { ProposalBatcher } from "./proposal-batcher.ts";
 import { ProposalTracker } from "./proposal-tracker.ts";
 
+/**
+ * The number of pending WAL appends from which a leader's appends are dropped; the leader sends them again. Even a
+ * rejection waits in the WAL's queue, which is bounded, and a leader keeps probing a follower whose disk hangs.
+ */
+const pendingWritesMax = 4096;
+
 /** Dependencies of `RaftDriver`: the Raft core, the WAL, the peer network and the consumer of the log. */
 export interface RaftDriverParts {
   readonly node: RawNode;
@@ -87,6 +93,8 @@ export class RaftDriver {
   /** The `MsgApp` messages of the current Ready that must be sent only after this member's own fsync: see `ChangeCommits.asCommitting`. */
   readonly #afterSync: Message[] = [];
   #committedIndex: number;
+  /** The number of WAL appends that have not completed. */
+  #pendingWrites = 0;
   /** Whether the WAL may still be buffering a commit index, to be written with the next entries. */
   #isCommitUnwritten = false;
 
@@ -220,6 +228,8 @@ export class RaftDriver {
    * message instead of crashing.
    */
   #stepFromPeer(message: Message): void {
+    if (message.type === MessageType.app && this.#pendingWrites >= pendingWritesMax) return;
+
     try {
       this.#parts.node.step(message);
     } catch (error) {
@@ -419,7 +429,9 @@ export class RaftDriver {
   #write(batch: WalBatch, done: (error?: Error) => void): void {
     const { wal, stalls } = this.#parts;
     stalls.appendBegan();
+    this.#pendingWrites++;
     wal.append(batch, (error) => {
+      this.#pendingWrites--;
       stalls.appendEnded();
       done(error);
     });
