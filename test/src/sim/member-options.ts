@@ -68,10 +68,7 @@ export function drawTuning(seed: number): Tuning {
       segmentSizeBytes: pick(4, 16, 16, 64) * 1024,
       syncMode: pick("adaptive", "adaptive", "pool", "direct"),
     },
-    raftTuning: {
-      messageBytesMax: pick(64, 512, 512 * 1024, 512 * 1024),
-      inflightMessagesMax: pick(2, 8, 512, 512),
-    },
+    raftTuning: boundWindow(pick(64, 512, 512 * 1024, 512 * 1024), pick(2, 8, 512, 512)),
   };
   const memoryLimitBytes = pick(undefined, 16 * 1024 * 1024);
 
@@ -84,4 +81,13 @@ export function drawTuning(seed: number): Tuning {
 
   const all = { ...tuning, namedRequestLimits, ...(usesEtcdFormats && { version: "3.5.21" }) };
   return { tuning: all, memoryLimitBytes, usesEtcdFormats, namedPercent, releases };
+}
+
+/**
+ * Narrows the window of tiny messages. The simulated network reorders messages, and each rejected append can make the
+ * leader send its whole window again. With hundreds of messages in it, catching up would take millions of events.
+ */
+function boundWindow(messageBytesMax: number, inflightMessagesMax: number) {
+  const isTiny = messageBytesMax <= 512;
+  return { messageBytesMax, inflightMessagesMax: isTiny ? Math.min(inflightMessagesMax, 16) : inflightMessagesMax };
 }

@@ -194,7 +194,9 @@ export class Network {
     this.#world.clock.setTimer(this.#delayMs(), () => {
       if (this.#stations.get(to) !== target) return;
       target.life.clock.enter(() => {
-        if (target.receiver?.isRemoved(message.from) === true) this.#later(from.life, () => from.receiver?.onRemoved());
+        // A stream is refused for the member that opens it. `message.from` differs if a follower relays a request.
+        const isRefused = target.receiver?.isRemoved(from.identity.memberId) === true;
+        if (isRefused) this.#later(from.life, () => from.receiver?.onRemoved());
         else {
           meet(target, from);
           target.receiver?.onMessages([carried]);

@@ -134,7 +134,7 @@ export class SimulatedHost {
   readonly #observers: readonly HostObserver[];
   /** The member's start options; undefined while the host is not a member. */
   #options: MemberOptions | undefined;
-  /** Whether the host is a new member that has not started yet. */
+  /** Whether the host is a new member that has not served yet. While its log is empty, each start joins again. */
   #isJoining = false;
   /** Whether a bit was flipped on the host's current drives. */
   #isDamaged = false;
@@ -327,7 +327,6 @@ export class SimulatedHost {
   #started(life: Life, member: Member): void {
     if (life.clock.dead) return;
     life.member = member;
-    this.#isJoining = false;
     checkAtMostOnce(member, this.#parts.onComplaint);
     for (const observer of this.#observers) observer.started?.(member, this.#drives.disk);
     const login = { passwords: noPasswords, random: this.#random, clock: life.clock, trustsCertificates: true };
@@ -345,6 +344,7 @@ export class SimulatedHost {
         stopWatching();
         isolation.end();
         life.serving = true;
+        this.#isJoining = false;
         this.#forced = false;
         this.#parts.onServing(life);
       },
