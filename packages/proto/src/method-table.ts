@@ -193,7 +193,7 @@ const table: { [Service in ServiceName]: Record<keyof Services[Service], MethodR
     Promote: { permission: "root", kind: "admin", ...writes },
   },
   Requests: {
-    Position: { permission: "open", kind: "health", ...reads },
+    Position: { permission: "open", kind: "health", ...reads, ...forwarded },
   },
   Witness: {
     Status: { permission: "root", kind: "status", ...reads, allowsLocalLogin: true },

@@ -3,7 +3,7 @@
  * caller gets the member's response or error.
  */
 import { type CallOptions, type EtcdClient, EtcdError } from "@etcd-ts/client";
-import { grpcCodes, type MessageType, type MethodInfo } from "@etcd-ts/proto";
+import { grpcCodes, type MessageType, type MethodInfo, methodRulesOf, requestMetadata } from "@etcd-ts/proto";
 import {
   type GrpcServer,
   type GrpcStatus,
@@ -52,11 +52,19 @@ export function optionsOf(
   return { signal: gone.signal, requireLeader, timeoutMs: Math.max(1, call.deadlineMs - clock.nowMs()) };
 }
 
+/** Returns the client's own request ID and log position, under which the proxy then resends the write. */
+function ownNameOf({ path, metadata }: ServerCall): Record<string, string> | undefined {
+  const id = metadata.get(requestMetadata.id);
+  if (id === undefined || methodRulesOf(path).takesRequestId !== true) return undefined;
+  return { [requestMetadata.id]: id, [requestMetadata.position]: metadata.get(requestMetadata.position) ?? "" };
+}
+
 /** Converts an error to a status, so that the client sees the member's own error. */
 export function statusOf(error: unknown): GrpcStatus {
   if (!(error instanceof EtcdError))
     return { code: grpcCodes.internal, message: error instanceof Error ? error.message : String(error) };
-  const { grpc: code, message, retryAfterMs } = error;
+  const { grpc: code, message, retryAfterMs, isFinal } = error;
+  if (isFinal) return { code, message, metadata: Metadata.of([[requestMetadata.outcome, "final"]]) };
   if (retryAfterMs === undefined) return { code, message };
   return { code, message, metadata: Metadata.of([["grpc-retry-pushback-ms", String(retryAfterMs)]]) };
 }
@@ -110,7 +118,8 @@ export function translateUnary<Request, Response>(
 ): void {
   serveUnary(server, method, async (request, call) => {
     const { client } = identities.of(call.metadata);
-    return inward(await client.call(method, outward(request), optionsOf(call, clock)));
+    const options = { ...optionsOf(call, clock), metadata: ownNameOf(call) };
+    return inward(await client.call(method, outward(request), options));
   });
 }
 

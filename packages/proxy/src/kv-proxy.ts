@@ -28,6 +28,7 @@ import {
 import type { Namespace } from "./namespace.ts";
 import type { RangeCache } from "./range-cache.ts";
 import type { ReadOrder } from "./read-order.ts";
+import { readRange } from "./read-range.ts";
 
 const { KV } = services;
 
@@ -90,9 +91,9 @@ export class KvProxy {
       const { client } = identities.of(call.metadata);
       const options = optionsOf(call, clock);
       const read = async (range: Partial<RangeRequest>) => {
-        let response = await client.call(KV.Range, range, options);
+        let response = await readRange(client, range, { options, clock });
         if (range.serializable && order?.allows(response.header) === false)
-          response = await client.call(KV.Range, { ...range, serializable: false }, options);
+          response = await readRange(client, { ...range, serializable: false }, { options, clock });
         return response;
       };
 

@@ -20,6 +20,7 @@ import { fragmentsOf } from "./fragments.ts";
 import type { Identity } from "./identities.ts";
 import type { Namespace } from "./namespace.ts";
 import { ProgressRounds, type ProgressWaiter } from "./progress-rounds.ts";
+import { readRange } from "./read-range.ts";
 
 /** The watch ID of responses that apply to no specific watch. */
 const noWatch = -1;
@@ -135,14 +136,15 @@ class ProxiedStream implements ProgressWaiter {
   /** Creates a client's watch. It first reads the range, to check the client's permission and to learn the current revision. */
   async #create(wanted: WatchCreateRequest): Promise<void> {
     if (this.#isClosed) return;
-    const { client, namespace, broadcasts } = this.#parts;
+    const { client, clock, namespace, broadcasts } = this.#parts;
     const { key, rangeEnd, startRevision } = wanted;
 
     try {
       // In a watch, an empty key means the smallest possible key.
       const own = { key: key.length === 0 ? Uint8Array.of(0) : key, rangeEnd };
       const interval = namespace.rangeOf(own);
-      const { header = emptyHeader } = await client.call(services.KV.Range, { ...interval, countOnly: true, limit: 1 });
+      const range = { ...interval, countOnly: true, limit: 1 };
+      const { header = emptyHeader } = await readRange(client, range, { options: {}, clock });
       if (this.#isClosed) return;
       this.#header = header;
 

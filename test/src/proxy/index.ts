@@ -1,1 +1,1 @@
-export { type ProxyProcess, startProxy } from "./proxy-process.ts";
+export { memberBehind, type ProxyProcess, startProxy } from "./proxy-process.ts";

@@ -1,7 +1,15 @@
 /**
  * Runs `etcd grpc-proxy start` as a child process, on a free port.
  */
-import { bin, freePorts, Program } from "../harness/index.ts";
+import {
+  bin,
+  type ClusterMember,
+  type EtcdClient,
+  eventually,
+  freePorts,
+  type ProcessCluster,
+  Program,
+} from "../harness/index.ts";
 
 /** A proxy that was started and serves. */
 export interface ProxyProcess {
@@ -29,4 +37,13 @@ export async function startProxy(flags: readonly string[]): Promise<ProxyProcess
   const proxy = new Program([process.execPath, ...args]);
   await proxy.until("started gRPC proxy", () => proxy.stderr.includes("started gRPC proxy") || undefined);
   return { endpoint, program: proxy, stop: async () => (await proxy.kill("SIGTERM")).code };
+}
+
+/** Returns the member that a proxy uses at the moment. `client` is connected to the proxy. */
+export async function memberBehind(client: EtcdClient, { members }: ProcessCluster): Promise<ClusterMember> {
+  const idOf = async (asked: EtcdClient): Promise<string> =>
+    (await eventually("a member reports its ID", () => asked.call("Maintenance.Status", {}))).header.memberId;
+
+  const ids = await Promise.all(members.map((member) => idOf(member.client)));
+  return members[ids.indexOf(await idOf(client))]!;
 }
