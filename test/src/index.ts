@@ -43,5 +43,5 @@ export {
 } from "./harness/index.ts";
 export { ApiServer } from "./kubernetes/index.ts";
 export { makeCa, makeCert } from "./process/index.ts";
-export { startProxy } from "./proxy/index.ts";
+export { memberBehind, startProxy } from "./proxy/index.ts";
 export { openMinio } from "./witness/index.ts";

@@ -8,8 +8,8 @@ import {
   bin,
   type ClusterMember,
   EtcdClient,
-  eventually,
   isInstalled,
+  memberBehind,
   numberOption,
   openArena,
   ProcessCluster,
@@ -56,10 +56,11 @@ export async function main(args: readonly string[]): Promise<number> {
     arena: openArena(textOption(options, "arena", "simulated")),
     goWriters: ifInstalled(textOption(options, "go-writers", "go-writers"), "-help"),
   };
+  const ours = ifInstalled(textOption(options, "exec", bin("etcd")), "--version");
   const etcd = ifInstalled(textOption(options, "etcd", "etcd"), "--version");
 
   const rows = [
-    ...(await measureOurs(textOption(options, "exec", bin("etcd")), settings)),
+    ...(ours === undefined ? [] : await measureOurs(ours, settings)),
     ...(etcd === undefined ? [] : await measureEtcd(etcd, settings)),
   ];
   printTable(rows.filter(({ events }) => events.length > 0));
@@ -80,6 +81,7 @@ async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
   const { goWriters, arena } = settings;
   const cluster = await ProcessCluster.start(3, { binary, place: (name) => arena.place(name) });
   const proxy = await startProxy(["--endpoints", cluster.endpoints]);
+  const proxied = new EtcdClient(proxy.endpoint);
 
   const kinds: ClientKind[] = [{ title: "etcd-ts client, etcd-ts", isResent: true, open: ourWriter }];
   if (goWriters !== undefined)
@@ -89,8 +91,9 @@ async function measureOurs(binary: string, settings: Settings): Promise<Row[]> {
     );
 
   try {
-    return await runEvents(cluster, { settings, kinds, chooseVictim: () => memberBehind(proxy.endpoint, cluster) });
+    return await runEvents(cluster, { settings, kinds, chooseVictim: () => memberBehind(proxied, cluster) });
   } finally {
+    proxied.close();
     await proxy.stop();
     await cluster.stop();
   }
@@ -113,17 +116,6 @@ async function measureEtcd(binary: string, settings: Settings): Promise<Row[]> {
   } finally {
     await cluster.stop();
   }
-}
-
-/** Returns the member that a proxy uses at the moment. */
-async function memberBehind(proxyEndpoint: string, cluster: ProcessCluster): Promise<ClusterMember> {
-  const proxied = new EtcdClient(proxyEndpoint);
-  const idOf = async (client: EtcdClient): Promise<string> =>
-    (await eventually("a member reports its ID", () => client.call("Maintenance.Status", {}))).header.memberId;
-
-  const [wanted, ...ids] = await Promise.all([proxied, ...cluster.members.map(({ client }) => client)].map(idOf));
-  proxied.close();
-  return cluster.members[ids.indexOf(wanted!)]!;
 }
 
 interface Series {

@@ -32,9 +32,9 @@ export class ConfigMapLoad {
     this.#writers = Array.from({ length: writers }, () => this.#run());
   }
 
-  /** Resolves when 200 more writes have been acknowledged. */
-  async expectProgress(): Promise<void> {
-    const target = this.acknowledged + 200;
+  /** Resolves when `count` more writes have been acknowledged. */
+  async expectProgress(count = 200): Promise<void> {
+    const target = this.acknowledged + count;
     await eventually(
       "kube-apiserver acknowledges writes",
       async () => this.acknowledged >= target || undefined,

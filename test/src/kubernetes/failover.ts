@@ -52,7 +52,8 @@ async function startLoad({ dir, defer }: CheckContext, members: readonly Cluster
   return load;
 }
 
-async function expectNoFailure(load: ConfigMapLoad): Promise<string> {
+/** Stops the load, and throws if a write has failed or is lost. Returns a summary. */
+export async function expectNoFailure(load: ConfigMapLoad): Promise<string> {
   await load.stop();
   await load.expectNothingLost();
   assert.equal(load.failed, 0, `${load.failed} writes failed`);

@@ -1,7 +1,7 @@
 /**
  * Tests a Kubernetes control plane with an upgrade and a corrupt store. Three members of the latest release, with mutual TLS and
  * authentication, serve a real kube-apiserver under load. They are upgraded one at a time; on the way one member's store is corrupted and
- * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal. `failover.ts` has the other checks.
+ * rebuilt from its peers. No acknowledged write may be lost, and the hashes must be equal. `failover.ts` and `behind-proxy.ts` have the other checks.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -19,6 +19,7 @@ import {
 } from "../harness/index.ts";
 import { buildRelease, releasedCommits, workingTree } from "../upgrade/index.ts";
 import { ApiServer } from "./api-server.ts";
+import { compareLists, failBehindProxy } from "./behind-proxy.ts";
 import { ConfigMapLoad } from "./config-map-load.ts";
 import { killLeaders, restartMembers } from "./failover.ts";
 import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
@@ -26,7 +27,7 @@ import { type Etcdctl, etcdctlAsRoot, prepareMutualTls } from "./mutual-tls.ts";
 const runFile = promisify(execFile);
 const pageBytes = 4096;
 
-/** Runs the scenarios, and returns the exit code. `--seed N` chooses the corrupted bytes, and `--kills N` the number of leader kills. */
+/** Runs the scenarios, and returns the exit code. `--seed N` chooses the corrupted bytes, and `--kills N` the number of kills and of freezes. */
 export const main = defineSuite({
   name: "kubernetes",
   options: { seed: 1, kills: 10 },
@@ -44,6 +45,13 @@ export const main = defineSuite({
       run: (context) => killLeaders(context, options.kills),
     },
     { name: "failover by rolling restart", needs: [kubeApiServer], timeoutMs: 20 * 60_000, run: restartMembers },
+    {
+      name: "proxy through kills and freezes",
+      needs: [kubeApiServer],
+      timeoutMs: 30 * 60_000,
+      run: (context) => failBehindProxy(context, options.kills),
+    },
+    { name: "proxy and the latency of lists", needs: [kubeApiServer], timeoutMs: 20 * 60_000, run: compareLists },
   ],
 });
 
