@@ -12,6 +12,7 @@ import type { HistoryPoint } from "./history-point.ts";
 import { MessageStream } from "./message-stream.ts";
 import { NamedWrite } from "./named-write.ts";
 import { parseEndpoint } from "./parse-endpoint.ts";
+import { SilenceTimer } from "./silence-timer.ts";
 import { StreamCall, type StreamListener } from "./stream-call.ts";
 import { type CallContext, UnaryCall } from "./unary-call.ts";
 
@@ -55,7 +56,9 @@ export class Caller {
     const credentials = new Credentials(options.identity, { authenticate, pool });
     const { clock, random } = ports;
     const { retryTimeoutMs, keepaliveTimeoutMs } = options;
-    this.#context = { clock, random, pool, credentials, retryTimeoutMs, keepaliveTimeoutMs, underWay: new Set() };
+    const underWay: CallContext["underWay"] = new Set();
+    const silence = new SilenceTimer(clock, underWay);
+    this.#context = { clock, random, pool, credentials, retryTimeoutMs, keepaliveTimeoutMs, underWay, silence };
   }
 
   /** Returns a caller with other credentials that shares this caller's connections. */
@@ -193,7 +196,9 @@ export class Caller {
     for (const run of this.#closeListeners) run(closedError());
     for (const call of [...this.#context.underWay]) call.cancel(closedError());
 
-    const { pool, underWay } = this.#context;
+    const { pool, underWay, silence } = this.#context;
+    silence.cancel();
+
     const finish = (): void => {
       // Cancel the remaining calls: one of `pool.lastCalls` may have timed out and left a login request in flight.
       for (const call of [...underWay]) call.cancel(closedError());

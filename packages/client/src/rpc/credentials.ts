@@ -24,6 +24,14 @@ export interface RequestName {
 /** Exchanges a user name and password for a token. Resolves to undefined if authentication is disabled. */
 export type Authenticate = (username: string, password: string) => Promise<string | undefined>;
 
+/** The metadata of a write with a request ID, and the values from which it was built. */
+interface SharedMetadata {
+  readonly position: string;
+  readonly token: string | undefined;
+  readonly requireLeader: boolean | undefined;
+  readonly metadata: Metadata;
+}
+
 /** Holds a client's auth token and builds the gRPC metadata that carries it. */
 export class Credentials {
   readonly #identity: Identity | undefined;
@@ -34,6 +42,7 @@ export class Credentials {
   #renewing: Promise<void> | undefined;
   /** The pool's `lossCount` at the end of the last successful login. */
   #lossCount = 0;
+  #lastShared: SharedMetadata | undefined;
 
   constructor(
     identity: Identity | undefined,
@@ -108,18 +117,26 @@ export class Credentials {
   }
 
   /** Returns the gRPC metadata of a call, or undefined if there is none. */
-  metadataOf({ requireLeader, metadata }: CallOptions, name?: RequestName): Metadata | undefined {
-    const hasEntries = this.#token !== undefined || requireLeader === true || metadata !== undefined;
-    if (!hasEntries && name === undefined) return undefined;
+  metadataOf({ requireLeader, metadata }: CallOptions): Metadata | undefined {
+    if (this.#token === undefined && requireLeader !== true && metadata === undefined) return undefined;
+    const entries = Object.entries(metadata ?? {});
+    if (this.#token !== undefined) entries.push(["token", this.#token]);
+    if (requireLeader === true) entries.push(["hasleader", "true"]);
+    return Metadata.of(entries);
+  }
 
-    const all = metadata === undefined ? new Metadata() : Metadata.of(Object.entries(metadata));
-    if (this.#token !== undefined) all.add("token", this.#token);
-    if (requireLeader === true) all.add("hasleader", "true");
-    if (name !== undefined) {
-      all.addWire(requestMetadata.position, name.position);
-      all.addWire(requestMetadata.id, name.id);
-    }
-    return all;
+  /** Like `metadataOf`, with a write's log position. Successive writes get the same object, which a connection encodes only once. */
+  metadataAt(position: string, { requireLeader }: CallOptions): Metadata {
+    const token = this.#token;
+    const last = this.#lastShared;
+    if (last?.position === position && last.token === token && last.requireLeader === requireLeader)
+      return last.metadata;
+
+    const metadata = (this.metadataOf({ requireLeader }) ?? new Metadata())
+      .add(requestMetadata.position, position)
+      .seal();
+    this.#lastShared = { position, token, requireLeader, metadata };
+    return metadata;
   }
 }
 

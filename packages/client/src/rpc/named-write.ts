@@ -11,7 +11,6 @@ import type { CallOptions } from "./call-options.ts";
 import type { Connection } from "./connection.ts";
 import type { RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
-import { resendAfterMs } from "./log-position.ts";
 import { leavesDoubt, nextStep } from "./resend-rules.ts";
 import { type CallContext, type Naming, UnaryCall, type UnaryRequest } from "./unary-call.ts";
 
@@ -32,7 +31,6 @@ export class NamedWrite<Response> implements Naming<Response> {
   #refusalCount = 0;
   #restartCount = 0;
   #backoff: Backoff | undefined;
-  #timer: { cancel(): void } | undefined;
 
   constructor(context: CallContext, request: UnaryRequest<Response>, randomId: () => string) {
     this.#context = context;
@@ -56,11 +54,6 @@ export class NamedWrite<Response> implements Naming<Response> {
     } else if (position === undefined) {
       return new EtcdError(wireErrors.requestIdUnsupported, { endpoint: attempt.connection?.target.url });
     }
-
-    this.#timer?.cancel();
-    if (this.#name !== undefined && this.#context.pool.size > 1) {
-      this.#timer = this.#context.clock.setTimer(resendAfterMs, () => this.#onSilence(attempt));
-    }
     return this.#name;
   }
 
@@ -71,6 +64,10 @@ export class NamedWrite<Response> implements Naming<Response> {
     this.#closeAllBut(attempt);
     this.#doubt = undefined;
     this.#name = undefined;
+  }
+
+  onSilence(attempt: UnaryCall<Response>): void {
+    if (this.#attempts.length < this.#context.pool.size && !this.#isOverdue) this.#resend(attempt.connection, 0);
   }
 
   onSuccess(attempt: UnaryCall<Response>, response: Response): void {
@@ -115,15 +112,6 @@ export class NamedWrite<Response> implements Naming<Response> {
   get #isOverdue(): boolean {
     const { clock, retryTimeoutMs } = this.#context;
     return clock.nowMs() - this.#startedMs >= (this.#request.options.timeoutMs ?? retryTimeoutMs);
-  }
-
-  #onSilence(attempt: UnaryCall<Response>): void {
-    // Decide once pending input is read, so that a stall of this process is not mistaken for a silent member.
-    this.#context.clock.endOfTurn(() => {
-      const hasRoom = this.#attempts.length < this.#context.pool.size;
-      if (hasRoom && attempt.isInFlight && this.#name !== undefined && !this.#isOverdue)
-        this.#resend(attempt.connection, 0);
-    });
   }
 
   #resend(failed: Connection | undefined, delayMs: number): void {
@@ -176,7 +164,6 @@ export class NamedWrite<Response> implements Naming<Response> {
   #closeAllBut(kept: UnaryCall<Response> | undefined): void {
     const attempts = this.#attempts;
     this.#attempts = kept === undefined ? [] : [kept];
-    this.#timer?.cancel();
     for (const attempt of attempts) if (attempt !== kept) attempt.abandon();
   }
 }

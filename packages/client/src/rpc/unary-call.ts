@@ -6,8 +6,10 @@ import type { Connection } from "./connection.ts";
 import type { ConnectionPool } from "./connection-pool.ts";
 import type { Credentials, RequestName } from "./credentials.ts";
 import { EtcdError } from "./etcd-error.ts";
+import { resendAfterMs } from "./log-position.ts";
 import type { MemberLink } from "./member-link.ts";
 import { isMovable, remedyFor } from "./retry-rules.ts";
+import type { MaybeSilent, SilenceTimer } from "./silence-timer.ts";
 
 /** The client state that all calls share. */
 export interface CallContext {
@@ -20,7 +22,8 @@ export interface CallContext {
   /** How long a write without a deadline still waits at a member that was found unresponsive. */
   readonly keepaliveTimeoutMs: number;
   /** In-flight calls, which are cancelled when the client is closed. */
-  readonly underWay: Set<{ cancel(error: EtcdError): void }>;
+  readonly underWay: Set<MaybeSilent & { cancel(error: EtcdError): void }>;
+  readonly silence: SilenceTimer;
 }
 
 /** The request, options and callbacks of a unary call. */
@@ -45,6 +48,7 @@ export interface Naming<Response> {
   nameFor(call: UnaryCall<Response>, position: string | undefined): RequestName | EtcdError | undefined;
   /** Reports that the request was applied with an error, which no other attempt can change. Unless abandoned, the call then handles it. */
   onFinalError(call: UnaryCall<Response>, error: EtcdError): void;
+  onSilence(call: UnaryCall<Response>): void;
   onSuccess(call: UnaryCall<Response>, response: Response): void;
   onFailure(call: UnaryCall<Response>, error: EtcdError): void;
 }
@@ -87,6 +91,8 @@ export class UnaryCall<Response> {
   #oldRevisionCount = 0;
   /** The attempt in flight, if there is one. */
   #sent: { readonly connection: Connection; readonly link: MemberLink; readonly atMs: number } | undefined;
+  /** The attempt whose silence was reported last. */
+  #silent: object | undefined;
   #lastError: EtcdError | undefined;
   #wireCall: ClientCall | undefined;
   #timer: { cancel(): void } | undefined;
@@ -107,11 +113,6 @@ export class UnaryCall<Response> {
     const { timeoutMs } = request.options;
     this.#startedMs = context.clock.nowMs();
     this.#dueMs = timeoutMs === undefined ? Number.POSITIVE_INFINITY : this.#startedMs + timeoutMs;
-  }
-
-  /** Whether the request is at a member, and awaits its response. */
-  get isInFlight(): boolean {
-    return this.#sent !== undefined;
   }
 
   /** Makes the first attempt after `delayMs`, unless the signal has aborted already. */
@@ -193,7 +194,7 @@ export class UnaryCall<Response> {
 
   #send(connection: Connection): void {
     const { client, target } = connection;
-    const { method, message, options, only } = this.#request;
+    const { method, message, only } = this.#request;
     const { clock, credentials, pool } = this.#context;
 
     if (client === undefined) {
@@ -212,11 +213,10 @@ export class UnaryCall<Response> {
     this.mayBeProcessed = true;
 
     const token = credentials.token;
-    const metadata = credentials.metadataOf(options, name);
 
     const sent = { connection, link: client, atMs: clock.nowMs() };
     this.#sent = sent;
-    this.#wireCall = client.unary(method.path, message, { timeoutMs, metadata }, (result) => {
+    this.#wireCall = client.unary(method.path, message, this.#headersOf(name, timeoutMs), (result) => {
       if (this.#sent !== sent) return;
       this.#endAttempt();
       if (result.ok) return this.#succeed(result.message);
@@ -230,6 +230,7 @@ export class UnaryCall<Response> {
     if (token !== undefined) credentials.recheck(() => this.#sent === sent && this.#repeat());
     if (only !== undefined || pool.size === 1) return;
     client.expectResponse();
+    if (this.#isNamed) this.#context.silence.arm();
 
     // Fail over at most once: a request that is expensive enough to stall a member must not stall every member in turn.
     if (this.#hasMoved) return;
@@ -240,6 +241,32 @@ export class UnaryCall<Response> {
       this.#repeat();
     };
     client.movable.add(this.#onMove);
+  }
+
+  #headersOf(name: RequestName | undefined, timeoutMs: number | undefined): Parameters<MemberLink["unary"]>[2] {
+    const { credentials } = this.#context;
+    const { options } = this.#request;
+    if (name === undefined) return { timeoutMs, metadata: credentials.metadataOf(options) };
+
+    const { id, position } = name;
+    if (options.metadata === undefined) {
+      return { timeoutMs, metadata: credentials.metadataAt(position, options), unique: [requestMetadata.id, id] };
+    }
+
+    // The application's metadata may differ for each call, and so is not worth sharing.
+    const metadata = { ...options.metadata, [requestMetadata.position]: position, [requestMetadata.id]: id };
+    return { timeoutMs, metadata: credentials.metadataOf({ ...options, metadata }) };
+  }
+
+  /** Implements `MaybeSilent`: reports a request with an ID, once, when it has had no response for `resendAfterMs`. */
+  checkSilence(nowMs: number): number {
+    const sent = this.#sent;
+    if (sent === undefined || !this.#isNamed || this.#silent === sent) return Number.POSITIVE_INFINITY;
+    if (nowMs < sent.atMs + resendAfterMs) return sent.atMs + resendAfterMs;
+
+    this.#silent = sent;
+    this.#naming?.onSilence(this);
+    return Number.POSITIVE_INFINITY;
   }
 
   /** Fails a write without a deadline if its unresponsive member stays silent. It is not repeated: it may have been applied. */

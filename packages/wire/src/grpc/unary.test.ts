@@ -254,3 +254,23 @@ describe("a graceful drain", () => {
     assert.match(told(asked), /^14 /);
   });
 });
+
+describe("a unique metadata entry", () => {
+  it("arrives with the shared metadata and the timeout, as the shared metadata changes and whatever its size", () => {
+    const { link, calls } = waiting();
+    const sizes = [1, 2, 3_000, 5_000, 16_300, 20_000, 3];
+
+    for (const token of sizes.map((size) => "~".repeat(size))) {
+      const metadata = Metadata.of([["token", token]]).seal();
+      for (const [at, timeoutMs] of [undefined, 500, undefined, 700, undefined].entries()) {
+        const id = `${at}`.repeat(100);
+        ask(link, "/t.T/Wait", bytes("x"), { metadata, timeoutMs, unique: ["id", id] });
+        link.settle();
+
+        const call = calls.pop()!;
+        assert.deepEqual([call.metadata.get("token"), call.metadata.getAll("id")], [token, [id]]);
+        assert.equal(call.deadlineMs !== undefined, timeoutMs !== undefined);
+      }
+    }
+  });
+});
