@@ -15,6 +15,7 @@ export interface Audit {
   readonly search: AuditSearch;
   /** Returns the reason why the member refuses requests while it cannot write the audit log; otherwise undefined. */
   readonly failure: () => string | undefined;
+  /** Flushes and closes the file. Further calls do nothing. */
   close(): Promise<void>;
 }
 

@@ -35,7 +35,7 @@ import { noPeers, startOnJournal } from "./journal-server.ts";
 import { recordLegacyMachine } from "./legacy-machine-record.ts";
 import { ListenerOpening } from "./listener-opening.ts";
 import { localFacts } from "./local-facts.ts";
-import { openAudit } from "./open-audit.ts";
+import { type Audit, openAudit } from "./open-audit.ts";
 import { openBackup } from "./open-backup.ts";
 import { openInitialRoot } from "./open-initial-root.ts";
 import { replicaSourceOf } from "./replica-source-of.ts";
@@ -109,8 +109,18 @@ const v2Line = { runningMax: 2, waitingMax: 64 };
 
 /** Starts a server. If a component fails to start or the member has been removed, closes everything and rejects. */
 export async function startServer(parts: ServerParts): Promise<RunningServer> {
+  const audit = openAudit(parts.config, parts.ports);
+  try {
+    return await startWithAudit(parts, audit);
+  } catch (error) {
+    await audit?.close();
+    throw error;
+  }
+}
+
+/** Starts everything but the audit log, which the running server closes when it stops. */
+async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Promise<RunningServer> {
   const { config, ports, log, metrics } = parts;
-  const audit = openAudit(config, ports);
   const signer = await openTokenSigner(config, ports);
   const tlsStatus = new TlsStatus(metrics);
   const peers =
