@@ -100,6 +100,7 @@ export const programs = {
     properties: script("properties.mjs"),
     restores: compiled("test/dist/restores/run.js"),
     seeds: compiled("test/dist/seeds/run.js"),
+    site: compiled("test/dist/manual/site-suite.js"),
     "self-management": compiled("test/dist/self-management/run.js"),
     service: compiled("test/dist/service/run.js"),
     settings: compiled("test/dist/settings/run.js"),

@@ -23,13 +23,14 @@ export function run(command, args, options = {}) {
   if (done.status !== 0) process.exit(done.status ?? 1);
 }
 
-/** Installs the locked dependencies when they are missing or differ from the lock file. */
-export function install() {
-  const lock = join(root, "package-lock.json");
-  const stamp = join(root, "node_modules", ".installed-lock");
+/** Installs the locked dependencies of the package in `folder` when they are missing or differ from its lock file. */
+export function install(folder = root) {
+  const lock = join(folder, "package-lock.json");
+  const stamp = join(folder, "node_modules", ".installed-lock");
   if (existsSync(stamp) && lockedDependencies(stamp) === lockedDependencies(lock)) return;
 
-  run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], { shell: process.platform === "win32" });
+  const options = { cwd: folder, shell: process.platform === "win32" };
+  run("npm", ["ci", "--no-audit", "--no-fund", "--loglevel=error"], options);
   writeFileSync(stamp, readFileSync(lock));
 }
 

@@ -32,6 +32,23 @@ function exists(target: string): boolean {
   return existsSync(join(repositoryRoot, path)) && (anchor === undefined || anchorsOf(path).includes(anchor));
 }
 
+/** Returns the Markdown files directly in `folder` to which no link in `targets` leads. */
+function unlinked(folder: string, targets: readonly string[]): string[] {
+  const pages = trackedPaths().filter((path) => posix.dirname(path) === folder && path.endsWith(".md"));
+  assert.ok(pages.length > 10, `${pages.length} pages in ${folder}`);
+  return pages.filter((page) => !targets.includes(page));
+}
+
+test("the README's table of the manual, which is also the site's navigation, lists every page", () => {
+  const [, table = ""] = readText("README.md")!.split(/^## Manual$/m);
+  assert.deepEqual(unlinked("docs", table.match(/docs\/[\w-]+\.md/g) ?? []), []);
+});
+
+test("the index of the design decisions lists every ADR", () => {
+  const index = "docs/adr/README.md";
+  assert.deepEqual(unlinked("docs/adr", [index, ...targetsOf(index)]), []);
+});
+
 test("links lead to files and headings that exist", () => {
   const links = trackedPaths().flatMap((path) => targetsOf(path).map((target) => ({ path, target })));
   assert.ok(links.length > 300, `${links.length} links`);
