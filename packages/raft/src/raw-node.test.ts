@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
   appendThread,
+  applyThread,
   MemoryStorage,
   type Message,
   MessageType,
@@ -12,6 +13,7 @@ import {
   type Ready,
   Role,
 } from "./index.ts";
+import { entryAt, ScriptedNode } from "./testing/scripted-node.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
@@ -147,4 +149,32 @@ test("with asynchronous storage writes, a candidate that has the votes of all pe
 
   for (const response of append.responses) node.step(response);
   assert.equal(node.basicStatus().role, Role.leader);
+});
+
+test("step() returns ok in every role and term, except for a proposal that it drops", () => {
+  const follower = () => {
+    const node = new ScriptedNode({ terms: [2], config: { checkQuorum: true, disableProposalForwarding: true } });
+    node.receive("heartbeat");
+    return node;
+  };
+  const candidate = follower();
+  candidate.raw.campaign();
+  const leader = ScriptedNode.leading();
+
+  const { heartbeat, heartbeatResp, vote, prop, storageAppendResp, storageApplyResp } = MessageType;
+  const cases: [ScriptedNode, Message, string][] = [
+    [follower(), messageFrom(2n, heartbeat, { term: 1 }), "ok"],
+    [follower(), messageFrom(3n, heartbeat, { term: 2 }), "ok"],
+    [follower(), messageFrom(3n, vote, { term: 2 }), "ok"],
+    [follower(), messageFrom(3n, vote, { term: 3 }), "ok"],
+    [follower(), messageFrom(appendThread, storageAppendResp), "ok"],
+    [follower(), messageFrom(applyThread, storageApplyResp), "ok"],
+    [follower(), messageFrom(3n, prop), "dropped"],
+    [candidate, messageFrom(3n, heartbeatResp), "ok"],
+    [candidate, messageFrom(3n, prop), "dropped"],
+    [leader, messageFrom(3n, heartbeatResp), "ok"],
+    [leader, messageFrom(3n, prop, { entries: [entryAt(0, 0)] }), "ok"],
+  ];
+
+  for (const [node, message, result] of cases) assert.equal(node.raw.step(message), result);
 });

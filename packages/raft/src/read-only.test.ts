@@ -42,3 +42,17 @@ test("the number of pending reads is bounded", () => {
   for (let i = 0; i < maxUnconfirmedReads; i++) assert.equal(queue.add(read(1)), true);
   assert.equal(queue.add(read(1)), false);
 });
+
+test("read numbers continue over many rounds, and a confirmation never covers a later read", () => {
+  const queue = new ReadOnlyQueue();
+  queue.add(read(1));
+  for (let number = 1; number < 300; number++) {
+    const context = queue.heartbeatContext();
+    queue.add(read(number + 1));
+    queue.acknowledge(2n, context);
+    assert.deepEqual(queue.confirm(queue.acks.get(2n)!), [read(number)]);
+  }
+
+  queue.add(read(301));
+  assert.deepEqual(queue.confirm(298), []);
+});

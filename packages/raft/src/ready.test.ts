@@ -137,3 +137,23 @@ test("the status has a copy of the membership, and progress only on the leader",
   assert.deepEqual(node.status.confState, members);
   assert.equal(node.status.progress.size, 0);
 });
+
+test("a forgotten leader and a new term are each work on their own", () => {
+  const node = new ScriptedNode();
+  node.receive("heartbeat");
+  node.raw.forgetLeader();
+  assert.equal(node.raw.hasReady(), true);
+
+  node.drain();
+  assert.deepEqual(readyAfter(node, "heartbeatResp", { term: 2 }).hardState, { term: 2, vote: 0n, commit: 1 });
+});
+
+test("a change of role is reported even if the leader stays unknown", () => {
+  const node = new ScriptedNode({ config: { preVote: true } });
+  node.raw.campaign();
+  assert.deepEqual(node.raw.ready().softState, { leader: 0n, role: "pre-candidate" });
+  node.raw.advance();
+
+  node.receive("preVoteResp", { reject: true });
+  assert.equal(readyAfter(node, "preVoteResp", { from: 3n, reject: true }).softState?.role, "follower");
+});

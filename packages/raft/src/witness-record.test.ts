@@ -84,3 +84,11 @@ test("a fenced witness record refuses votes, holds and releases, and remembers w
       );
   }
 });
+
+test("a new record is free, and a record grants only the very request that wrote it", () => {
+  assert.deepEqual(decodeWitnessRecord(noBytes), { epoch: 0, term: 0, sequence: 0, writer: 0n, isHeld: false });
+
+  for (const other of [{ epoch: 6 }, { term: 4 }, { sequence: 1 }, { from: 2n }]) {
+    assert.equal(isGranted(decodeWitnessRecord(held)!, { ...hold, ...other }), false);
+  }
+});

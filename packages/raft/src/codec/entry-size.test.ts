@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { Entry, EntryType } from "../types.ts";
-import { entrySize, fittingEnd, VarintReader, varintSize, writeVarint } from "./index.ts";
+import { entrySize, fittingEnd, payloadsSize, VarintReader, varintSize, writeVarint } from "./index.ts";
 
 const entry: fc.Arbitrary<Entry> = fc.record({
   term: fc.maxSafeNat(),
@@ -65,4 +65,13 @@ test("fittingEnd() selects as many entries as fit in the size limit, but at leas
       assert.ok(end === entries.length || size(end + 1) > limit);
     }),
   );
+});
+
+test("the payload size counts only the data of the entries", () => {
+  const entries = [3, 0, 200].map((length): Entry => ({ type: 0, term: 1, index: 1, data: new Uint8Array(length) }));
+  assert.equal(payloadsSize(entries), 203);
+});
+
+test("fittingEnd() selects nothing from an empty run", () => {
+  assert.equal(fittingEnd({ entries: [], from: 0, to: 0 }, 10), 0);
 });

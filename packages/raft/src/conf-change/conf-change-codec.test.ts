@@ -34,7 +34,7 @@ test("an unknown field of any wire type is skipped, wherever it stands", () => {
 });
 
 test("a truncated field, an overlong number or a group makes a change invalid", () => {
-  const malformed = [...unknownFields.map((field) => field.slice(0, -1)), [0x48, ...filler(10), 1], [0x4b], [0x4a]];
+  const malformed = [...unknownFields.map((field) => field.slice(0, -1)), [0x48, ...filler(10), 1], [0x4b, ...filler(4)], [0x4b], [0x4a]];
   for (const field of malformed) {
     assert.equal(decodeConfChange(bytes(...field)), undefined);
     assert.equal(decodeConfChangeV2(bytes(...field)), undefined);
@@ -65,4 +65,13 @@ test("only an update of node 0 is a change of the witness", () => {
   assert.equal(isWitnessChange({ type: 2, nodeId: 0n }), true);
   assert.equal(isWitnessChange({ type: 2, nodeId: 1n }), false);
   assert.equal(isWitnessChange({ type: 1, nodeId: 0n }), false);
+});
+
+test("a context that is longer than the remaining bytes makes a change invalid", () => {
+  assert.equal(decodeConfChange(bytes(0x22, 2, 7)), undefined);
+  assert.equal(decodeConfChangeV2(bytes(0x1a, 2, 7)), undefined);
+});
+
+test("the absent fields of a single change are zero", () => {
+  assert.deepEqual(decodeConfChangeV2(bytes(0x12, 0))?.changes, [{ type: 0, nodeId: 0n }]);
 });

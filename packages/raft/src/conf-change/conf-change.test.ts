@@ -10,6 +10,7 @@ import {
   type ConfChangeType,
   type ConfChangeV2,
   changeMembership,
+  changeSimply,
   decodeConfChange,
   decodeConfChangeV2,
   encodeConfChange,
@@ -104,4 +105,53 @@ test("restoreMembership() rejects a voter that is also a learner, and learnersNe
   for (const wrong of [{ learners: [1n] }, { learnersNext: [1n] }, { autoLeave: true }]) {
     assert.equal(restoreMembership({ ...base, ...wrong }).ok, false);
   }
+});
+
+const add = (nodeId: bigint): ConfChangeSingle => ({ type: 0, nodeId });
+const remove = (nodeId: bigint): ConfChangeSingle => ({ type: 1, nodeId });
+const membersOf = (members: Partial<ConfState>) => ({ ...emptyConfState(), ...members });
+
+/** Returns the membership after a change, or the reason why it is refused. */
+function outcomeOf(from: Partial<ConfState>, transition: ConfChangeTransition, ...changes: ConfChangeSingle[]) {
+  const result = changeMembership(membersOf(from), { transition, changes, context: new Uint8Array(0) });
+  return result.ok ? result.confState : result.reason;
+}
+
+test("the transition and the number of changes decide whether a joint configuration is entered, and who leaves it", () => {
+  const from = { voters: [2n] };
+  const joint = { voters: [1n, 2n], votersOutgoing: [2n] };
+
+  assert.deepEqual(outcomeOf(from, 0, add(1n)), membersOf({ voters: [1n, 2n] }));
+  assert.deepEqual(outcomeOf(from, 1, add(1n)), membersOf({ ...joint, autoLeave: true }));
+  assert.deepEqual(outcomeOf(from, 2, add(1n)), membersOf(joint));
+  assert.deepEqual(
+    outcomeOf(from, 0, add(10n), add(1n)),
+    membersOf({ ...joint, voters: [1n, 2n, 10n], autoLeave: true }),
+  );
+  assert.deepEqual(outcomeOf(joint, 0), membersOf({ voters: [1n, 2n] }));
+});
+
+test("a joint configuration needs voters on both sides, and only a joint configuration can be left", () => {
+  assert.equal(outcomeOf({}, 2, add(1n)), "can't make a zero-voter config joint");
+  assert.equal(outcomeOf({ voters: [1n] }, 2, remove(1n)), "removed all voters");
+  assert.equal(outcomeOf({ voters: [1n] }, 0), "can't leave a non-joint config");
+});
+
+test("a simple change must not add, remove or replace more than one voter", () => {
+  for (const changes of [
+    [add(4n), add(5n)],
+    [remove(2n), remove(3n)],
+    [remove(3n), add(4n)],
+  ]) {
+    assert.deepEqual(changeSimply(membersOf({ voters: [1n, 2n, 3n] }), changes), {
+      ok: false,
+      reason: "more than one voter changed without entering joint config",
+    });
+  }
+});
+
+test("an outgoing voter that is removed and added again keeps its progress", () => {
+  const change = { transition: 0 as const, changes: [remove(2n), add(2n), add(3n)], context: new Uint8Array(0) };
+  const result = changeMembership(membersOf({ voters: [1n, 2n] }), change);
+  assert.deepEqual(result.ok && result.fresh, new Set([3n]));
 });

@@ -184,3 +184,29 @@ test("in a joint configuration, a candidate needs a majority of both sets of vot
   node.receive("voteResp", { from: 4n });
   assert.equal(node.status.role, "leader");
 });
+
+test("the last term of a candidate's log counts before its length", () => {
+  const grants = (index: number, logTerm: number) =>
+    isGranted(new ScriptedNode({ terms: [2, 2] }).receive("vote", { term: 4, index, logTerm }));
+
+  assert.deepEqual([grants(2, 3), grants(3, 2), grants(2, 2), grants(9, 1)], [true, true, false, false]);
+});
+
+test("a node with an active leader ignores a pre-vote, and an ordinary campaign does not claim to be a transfer", () => {
+  const node = new ScriptedNode({ config: { checkQuorum: true } });
+  node.receive("heartbeat");
+  assert.deepEqual(node.receive("preVote", { from: 3n, term: 2, ...upToDate }), []);
+
+  assert.equal(node.tick(10)[0]?.context.length, 0);
+});
+
+test("a node does not campaign if it cannot read its unapplied entries", (t) => {
+  for (const page of ["compacted", []]) {
+    const node = new ScriptedNode({ terms: [1] });
+    node.raw.step({ ...newMessage(MessageType.heartbeat, 1n), from: 2n, term: 1, commit: 2 });
+    t.mock.method(node.storage, "entries", () => page);
+
+    node.raw.campaign();
+    assert.equal(node.status.role, "follower");
+  }
+});

@@ -140,3 +140,16 @@ test("an outdated leader learns the new term only if pre-vote or the quorum chec
   assert.deepEqual(responses({ preVote: true }), ["appResp to 2", "appResp to 2"]);
   assert.deepEqual(responses({ checkQuorum: true }), ["appResp to 2", "appResp to 2"]);
 });
+
+test("a follower without a logger refuses the snapshot of another group too", () => {
+  const snapshot = snapshotAt(9, 3, { voters: [2n, 3n] });
+  assert.equal(following({ logger: undefined }).receive("snap", { snapshot })[0]?.index, 3);
+});
+
+test("a snapshot from before the start of the log changes nothing", () => {
+  const node = following();
+  node.storage.compact(3);
+
+  assert.equal(node.receive("snap", { snapshot: snapshotAt(2, 1) })[0]?.index, 3);
+  assert.deepEqual([node.storage.lastIndex(), node.status.commit], [5, 3]);
+});

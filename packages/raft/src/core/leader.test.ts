@@ -1,8 +1,8 @@
 // Tests a leader's replication, timers and leadership transfers.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Message } from "../message.ts";
-import { routes, ScriptedNode } from "../testing/scripted-node.ts";
+import { type Message, MessageType, newMessage } from "../message.ts";
+import { routes, ScriptedNode, snapshotAt } from "../testing/scripted-node.ts";
 import { noBytes } from "../types.ts";
 
 const propose = (node: ScriptedNode, sizeBytes = 1) => node.act((raw) => raw.propose(new Uint8Array(sizeBytes)));
@@ -225,4 +225,63 @@ test("a transfer to a learner or a stranger is ignored, and one to the leader it
   });
 
   assert.deepEqual(targets, [2n, 2n, 2n, 3n, 0n]);
+});
+
+test("applying some proposals frees only their share of the limit on uncommitted bytes", () => {
+  const node = ScriptedNode.leading({ config: { maxUncommittedEntriesSize: 10 } });
+  propose(node, 4);
+  propose(node, 6);
+  node.acknowledge(2n, 3);
+
+  assert.deepEqual([propose(node, 5).length, propose(node, 4).length], [0, 2]);
+});
+
+test("an outdated acknowledgement neither ends a probe nor repeats a timeoutNow", () => {
+  const node = ScriptedNode.leading();
+  node.raw.reportUnreachable(3n);
+  node.acknowledge(3n, 1);
+  assert.equal(progressOf(node, 3n).state, "probe");
+
+  node.act((raw) => raw.transferLeader(2n));
+  assert.deepEqual(node.acknowledge(2n), []);
+});
+
+test("one acknowledgement refills the whole window", () => {
+  const node = ScriptedNode.leading({
+    members: { voters: [1n, 2n] },
+    config: { maxInflightMsgs: 3, maxSizePerMsg: 0 },
+  });
+  for (let i = 0; i < 7; i++) propose(node);
+
+  assert.deepEqual(routes(node.acknowledge(2n, 5)), ["app to 2", "app to 2", "app to 2"]);
+});
+
+test("a follower gets a snapshot if the storage compacts its entries while they are read", (t) => {
+  const node = ScriptedNode.leading();
+  propose(node);
+  node.raw.reportUnreachable(3n);
+  t.mock.method(node.storage, "entries", () => "compacted");
+
+  assert.deepEqual(routes(node.receive("heartbeatResp", { from: 3n })), ["snap to 3"]);
+});
+
+test("a snapshot without an index is fatal", (t) => {
+  const node = compacted();
+  t.mock.method(node.storage, "snapshot", () => snapshotAt(0, 0));
+  assert.throws(() => node.receive("heartbeatResp", { from: 3n }), /snapshot for 3 is empty/);
+});
+
+test("an acknowledgement from before the start of the log does not end a pending snapshot", () => {
+  const node = compacted();
+  node.receive("heartbeatResp", { from: 3n });
+  assert.deepEqual(node.acknowledge(3n, 2), []);
+});
+
+test("a new leader counts itself as active, and its stored log as matched", () => {
+  const node = new ScriptedNode({ terms: [1] });
+  node.act((raw) => raw.campaign());
+  node.raw.step({ ...newMessage(MessageType.voteResp, 1n), from: 2n, term: 2 });
+
+  const { match, next, recentActive } = progressOf(node, 1n);
+  assert.deepEqual({ match, next, recentActive }, { match: 2, next: 3, recentActive: true });
 });

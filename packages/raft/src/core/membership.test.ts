@@ -139,3 +139,18 @@ test("an impossible change or a contradictory stored membership is fatal", () =>
   assert.throws(() => new ScriptedNode({ members: { learnersNext: [4n] } }), /4 is to become a learner, but is no/);
   assert.throws(() => new ScriptedNode({ members: { autoLeave: true } }), /only a joint config can be left/);
 });
+
+test("a leader does not propose to leave a joint configuration again while that change is unapplied", () => {
+  const node = new ScriptedNode({ members: { ...joint, autoLeave: true } });
+  node.win();
+  node.act((raw) => raw.propose(noBytes));
+  node.acknowledge(2n, 2);
+  node.acknowledge(2n, 3);
+
+  assert.equal(node.storage.lastIndex(), 4);
+});
+
+test("a follower does not propose to leave a joint configuration", () => {
+  const node = new ScriptedNode({ members: { ...joint, autoLeave: true }, terms: [1] });
+  assert.deepEqual(routes(node.receive("heartbeat", { commit: 2 })), ["heartbeatResp to 2"]);
+});

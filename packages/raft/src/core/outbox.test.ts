@@ -32,3 +32,12 @@ test("a follower cannot become the leader without a campaign, and a leader canno
   assert.throws(() => becomeCandidate(raft), /leader 1 cannot become candidate at term 1/);
   assert.throws(() => becomePreCandidate(raft), /leader 1 cannot become pre-candidate at term 1/);
 });
+
+test("a vote request leaves at once, and a vote waits until it is durable", () => {
+  const raft = follower();
+  for (const type of [MessageType.vote, MessageType.voteResp]) send(raft, { ...newMessage(type, 2n), term: 1 });
+
+  const typesOf = (messages: { type: MessageType }[]) => messages.map(({ type }) => type);
+  assert.deepEqual(typesOf(raft.messages), [MessageType.vote]);
+  assert.deepEqual(typesOf(raft.messagesAfterAppend), [MessageType.voteResp]);
+});

@@ -1,5 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MessageType, newMessage } from "../message.ts";
+import { maxUnconfirmedReads } from "../read-only.ts";
 import { changeOf, entryAt, routes, ScriptedNode } from "../testing/scripted-node.ts";
 
 const context = Uint8Array.of(7);
@@ -82,4 +84,37 @@ test("a smaller quorum confirms the reads that were waiting", () => {
   node.act((raw) => raw.applyConfChange(changeOf("removeNode", 2n)));
 
   assert.deepEqual(node.reads, [{ index: 2, context }]);
+});
+
+test("a read that names the leader as its sender is answered locally", () => {
+  const node = ScriptedNode.leading({ members: { voters: [1n] } });
+  assert.deepEqual(node.receive("readIndex", { from: 1n, term: 0, entries }), []);
+  assert.deepEqual(node.reads, [{ index: 2, context }]);
+});
+
+test("a read of an earlier term is never confirmed, and its heartbeat response does not count in a later term", () => {
+  const node = ScriptedNode.leading({ members: five });
+  node.receive("heartbeatResp", { context: read(node)[0]!.context });
+  node.receive("heartbeat", { term: 3 });
+  node.win();
+  for (const from of [2n, 3n]) node.acknowledge(from);
+
+  const [heartbeat] = read(node);
+  node.receive("heartbeatResp", { from: 3n, context: heartbeat!.context });
+  assert.equal(node.reads.length, 0);
+  node.receive("heartbeatResp", { from: 4n, context: heartbeat!.context });
+  assert.deepEqual(node.reads, [{ index: 3, context }]);
+});
+
+test("the number of reads that wait for the first commit of a term is bounded", () => {
+  const { raw } = new ScriptedNode({ config: { readOnlyOption: "lease-based", checkQuorum: true } });
+  const fromPeer = (type: MessageType) => raw.step({ ...newMessage(type, 1n), from: 2n, term: 2, index: 2 });
+  raw.campaign();
+  raw.advance(raw.ready());
+  fromPeer(MessageType.voteResp);
+  raw.advance(raw.ready());
+
+  for (let i = 0; i <= maxUnconfirmedReads; i++) raw.readIndex(context);
+  fromPeer(MessageType.appResp);
+  assert.equal(raw.ready().readStates.length, maxUnconfirmedReads);
 });

@@ -1,8 +1,9 @@
 // Tests the exact tick at which a node turns to the witness, and how it takes each outcome. An election timeout is ten ticks.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { changeOf, ScriptedNode } from "../testing/scripted-node.ts";
-import { noBytes } from "../types.ts";
+import { encodeConfChange } from "../conf-change/index.ts";
+import { changeOf, entryAt, routes, ScriptedNode } from "../testing/scripted-node.ts";
+import { EntryType, noBytes } from "../types.ts";
 import { stepWitness, type WitnessRequest } from "../witness-record.ts";
 
 const pair = { voters: [1n, 2n] };
@@ -265,4 +266,118 @@ test("a majority counts as healthy until it has lagged for more than half an ele
   };
 
   assert.deepEqual([resultAfter(6), resultAfter(7)], ["accepted", "dropped"]);
+});
+
+/** Returns a candidate of a pair with the learners 3 and 4, whose log ends with uncommitted membership changes. */
+function campaigningWith(...changes: ReturnType<typeof changeOf>[]): { node: ScriptedNode; asked: string[] } {
+  const node = new ScriptedNode({ members: { ...pair, learners: [3n, 4n] } });
+  const entries = changes.map((change, i) => ({
+    ...entryAt(i + 2, 1),
+    type: EntryType.confChange,
+    data: encodeConfChange(change),
+  }));
+  node.receive("app", { index: 1, logTerm: 1, entries });
+  node.raw.setWitness(1);
+  return { node, asked: routes(node.act((raw) => raw.campaign())) };
+}
+
+/** Returns a leader of four voters that won with the votes of node 2 and the witness. */
+function leadingHalfOfFour(): ScriptedNode {
+  const node = new ScriptedNode({ members: { voters: [1n, 2n, 3n, 4n] }, config: { checkQuorum: true } });
+  node.raw.setWitness(1);
+  node.act((raw) => raw.campaign());
+  node.receive("voteResp");
+  nextRequest(node);
+  grant(node);
+  return node;
+}
+
+test("a candidate asks a learner for its vote only if the learner's promotion is in the log", () => {
+  assert.deepEqual(campaigningWith(changeOf("addNode", 3n)).asked, ["vote to 2", "vote to 3"]);
+});
+
+test("a candidate with two unapplied membership changes does not use the witness", () => {
+  const change = changeOf("addLearnerNode", 5n);
+  assert.equal(nextRequest(campaigningWith(change).node), "vote after 2");
+  assert.equal(nextRequest(campaigningWith(change, change).node), "none");
+});
+
+test("a candidate that cannot read its unapplied entries does not use the witness", (t) => {
+  for (const page of ["compacted", []]) {
+    const node = new ScriptedNode({ members: pair, terms: [1] });
+    node.raw.setWitness(1);
+    t.mock.method(node.storage, "entries", () => page);
+    assert.equal(nextRequest(node), "none");
+  }
+});
+
+test("a change of the witness needs a majority, and the leader commits with half of the voters once it is applied", () => {
+  const node = holding();
+  heartbeatOnly(node);
+  node.act((raw) => [raw.propose(noBytes), raw.proposeConfChange(changeOf("updateNode", 0n)), raw.propose(noBytes)]);
+  assert.equal(node.status.commit, 2);
+
+  node.acknowledge(2n, 4);
+  assert.equal(node.status.commit, 5);
+});
+
+test("the holder of the witness among four voters needs one follower to confirm a read, and to keep leading", () => {
+  const node = leadingHalfOfFour();
+  node.acknowledge(2n);
+  const [heartbeat] = node.act((raw) => raw.readIndex(noBytes));
+  assert.equal(node.reads.length, 0);
+  node.receive("heartbeatResp", { context: heartbeat!.context });
+  assert.equal(node.reads.length, 1);
+
+  node.tick(19);
+  assert.equal(node.status.role, "leader");
+  node.tick();
+  assert.equal(node.status.role, "follower");
+});
+
+test("a leader that won with the witness counts its supporters as healthy", () => {
+  assert.equal(leadingHalfOfFour().raw.proposeConfChange(changeOf("addLearnerNode", 5n)), "accepted");
+});
+
+test("a leader does not hold the witness for a half whose follower stores nothing", () => {
+  const node = ScriptedNode.leading({ members: { voters: [1n, 2n, 3n, 4n] } });
+  node.raw.setWitness(1);
+  nextRequest(node);
+  grant(node);
+
+  node.act((raw) => raw.propose(noBytes));
+  assert.equal(nextRequest(node, heartbeatOnly), "none");
+});
+
+test("a leader does not repeat a release that is still pending", () => {
+  assert.equal(nextRequest(releasing(), heartbeatOnly), "none");
+});
+
+test("a candidate stays one when the witness refuses its vote", () => {
+  const node = campaigning(false);
+  nextRequest(node);
+  report(node, recordOf({}));
+  assert.equal(node.status.role, "candidate");
+});
+
+test("a response that arrives after the witness was removed is ignored", () => {
+  const node = releasing();
+  node.raw.setWitness(0);
+  grant(node);
+  assert.equal(node.raw.witnessRole, "none");
+});
+
+test("a follower has no witness role, and neither has the leader of an odd number of voters", () => {
+  for (const node of [new ScriptedNode({ members: pair }), ScriptedNode.leading()]) {
+    node.raw.setWitness(1);
+    assert.equal(node.raw.witnessRole, "none");
+  }
+});
+
+test("a leader that has been removed keeps sending heartbeats after it gets a witness", () => {
+  const node = ScriptedNode.leading();
+  node.raw.applyConfChange(changeOf("removeNode", 1n));
+  node.raw.setWitness(1);
+
+  assert.deepEqual([routes(node.tick()), node.witnessRequests], [["heartbeat to 2", "heartbeat to 3"], []]);
 });

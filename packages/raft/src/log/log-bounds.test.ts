@@ -107,6 +107,7 @@ test("the storage refuses indexes beyond its end, and reports those before its s
   assert.equal(storage.createSnapshot(3, { data: noBytes }), "out-of-date");
   assert.equal(storage.applySnapshot(snapshotAt(3, 2)), "out-of-date");
   assert.deepEqual([storage.compact(5), storage.entries(6, 6, 0)], ["ok", "unavailable"]);
+  assert.equal(storage.applySnapshot(snapshotAt(9, 3)), "ok");
 });
 
 test("the storage skips the compacted part of an append, and keeps its entries if nothing else is left", () => {
@@ -145,4 +146,59 @@ test("a snapshot is handed out once, and the completed write of an older one doe
 
   unstable.stableSnapshotTo(8);
   assert.equal(unstable.snapshot, undefined);
+});
+
+test("the log passes on a compaction that its storage reports, and any other missing entry is fatal", (t) => {
+  const log = newLog();
+  log.commitTo(5);
+  const entries = t.mock.method(log.storage, "entries", () => "compacted");
+  assert.equal(log.slice(4, 8, Infinity), "compacted");
+  assert.throws(() => log.nextCommitted(true), /committed entries from 4 on are compacted/);
+
+  entries.mock.mockImplementation(() => "unavailable");
+  assert.throws(() => log.slice(4, 8, Infinity), /entries \[4, 6\) are unavailable in the storage/);
+
+  t.mock.method(log.storage, "term", () => "unavailable");
+  assert.throws(() => new RaftLog(log.storage, Infinity).lastTerm(), /term of the last entry 5 is unavailable/);
+});
+
+test("a slice ends at its upper bound, and does not reach the stored entries behind a pending snapshot", () => {
+  const log = newLog();
+  assert.deepEqual(indexesOf(log.slice(4, 5, Infinity)), [4]);
+
+  log.restore(snapshotAt(5, 9));
+  assert.equal(log.slice(4, 6, Infinity), "compacted");
+});
+
+test("an append may begin with entries that the log already has, or be empty", () => {
+  const log = newLog();
+  log.append([]);
+
+  assert.equal(log.maybeAppend({ prevIndex: 6, prevTerm: 4, entries: [entryAt(7, 4), entryAt(8, 4)], commit: 0 }), 8);
+  assert.equal(log.lastIndex(), 8);
+});
+
+test("a completed write drops only its own entries from memory", () => {
+  const { unstable } = newLog();
+  unstable.stableTo(6, 4);
+  assert.deepEqual([indexesOf(unstable.entries), unstable.offsetInProgress], [[7], 7]);
+});
+
+test("the size limit on entries that are being applied spans all batches that are not confirmed yet", () => {
+  const storage = newStorage();
+  storage.append([6, 7, 8].map((index) => entryAt(index, 3)));
+  const size = entriesSize([entryAt(4, 3)]);
+  const log = new RaftLog(storage, 3 * size);
+  const take = (commit: number) => {
+    log.commitTo(commit);
+    const entries = log.nextCommitted(true);
+    if (entries.length > 0) log.acceptApplying(entries, true);
+    return indexesOf(entries);
+  };
+
+  assert.deepEqual([take(4), take(6), take(8)], [[4], [5, 6], []]);
+  log.appliedTo(3, 0);
+  assert.deepEqual(take(8), []);
+  log.appliedTo(4, size);
+  assert.deepEqual(take(8), [7]);
 });

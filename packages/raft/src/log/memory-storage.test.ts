@@ -59,3 +59,10 @@ test("an array returned by entries() is not changed by a later append", () => {
   storage.append([entry(2, 5)]);
   assert.deepEqual(before, [entry(1, 1), entry(2, 1)]);
 });
+
+test("a snapshot at index 0 sets the membership of an empty log", () => {
+  const storage = new MemoryStorage();
+  const confState = { ...emptyConfState(), voters: [1n] };
+  storage.applySnapshot({ data: noBytes, metadata: { confState, index: 0, term: 0 } });
+  assert.deepEqual(storage.initialState().confState, confState);
+});

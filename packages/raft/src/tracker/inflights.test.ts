@@ -43,3 +43,22 @@ test("Inflights.add() throws if the window is full", () => {
   window.add(1, 1);
   assert.throws(() => window.add(2, 1), /inflights are full: 1 messages/);
 });
+
+test("Inflights keeps the order and the sizes of its messages while it wraps around and grows", () => {
+  const window = new Inflights(100, 1000);
+  let next = 1;
+  for (let acknowledged = 1; acknowledged <= 12; acknowledged++) {
+    for (let i = 0; i < 2; i++) window.add(next, next++);
+    window.freeUpTo(acknowledged);
+    assert.equal(window.count, acknowledged);
+  }
+
+  // The messages 13 to 24 have 222 bytes.
+  window.add(25, 777);
+  assert.equal(window.full, false);
+  window.add(26, 1);
+  assert.equal(window.full, true);
+
+  window.reset();
+  assert.deepEqual([window.count, window.full], [0, false]);
+});

@@ -68,3 +68,22 @@ test("canBumpCommit() is true only if sending the commit index can advance the f
   progress.sentCommit = 5;
   assert.equal(progress.canBumpCommit(9), false);
 });
+
+test("after a loss or a rejection, the commit index counts as sent only up to the match index", () => {
+  for (const lose of [(of: Progress) => of.becomeProbe(), (of: Progress) => of.maybeDecrease(7, 5)]) {
+    const progress = progressAt(5, 6);
+    progress.becomeReplicate();
+    progress.sentEntries(4, 10);
+    progress.sentCommit = 8;
+    assert.deepEqual([progress.canBumpCommit(8), progress.canBumpCommit(9)], [false, true]);
+
+    lose(progress);
+    assert.deepEqual([progress.next, progress.sentCommit], [6, 5]);
+  }
+});
+
+test("an append during a snapshot is fatal", () => {
+  const progress = progressAt(3, 5);
+  progress.becomeSnapshot(8);
+  assert.throws(() => progress.sentEntries(1, 1), /append sent to 2 in state snapshot/);
+});
