@@ -2,10 +2,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { EtcdError } from "@etcd-ts/proto";
-import type { Status } from "@etcd-ts/raft";
+import { ConfChangeType, type Status } from "@etcd-ts/raft";
 import type { PeerResponse } from "../../ports/index.ts";
 import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
-import { encodeMembers, encodeRemovalCause, type ReadonlyMember } from "../../state/membership/index.ts";
+import {
+  computeMemberId,
+  encodeConfigChangeContext,
+  encodeMember,
+  encodeMembers,
+  encodeRemovalCause,
+  type ReadonlyMember,
+} from "../../state/membership/index.ts";
 import { createCounters } from "../member-metrics.ts";
 import { drainMicrotasks } from "../testing/index.ts";
 import { memberOf, responseOf } from "../testing/scripted-peers.ts";
@@ -168,4 +175,32 @@ test("a follower forwards a promotion, and retries until the leader gives a resu
     "memberNotLearner",
   );
   assert.deepEqual([await forward(2n), await forward(0n)].map(codeOf), ["timeout", "noLeader"]);
+});
+
+test("a proposed change carries only the fields of the member that it sets", async () => {
+  const { changes, clock, proposed } = fixture(withLearner);
+  const { peerUrls } = newVoter;
+  await changes.add(newVoter);
+  await changes.addLearner(memberOf(5n));
+  await changes.update(2n, peerUrls);
+  await changes.promote(4n);
+
+  const id = computeMemberId(peerUrls, { token: "", unixSeconds: clock.wallMs() / 1000 });
+  const promoted = memberOf(4n, { ...unstarted, peerUrls: [] });
+  assert.deepEqual(
+    proposed.map(({ type, nodeId, context }) => [type, nodeId, context]),
+    [
+      [ConfChangeType.addNode, id, encodeMember(memberOf(id, { ...unstarted, peerUrls }))],
+      [ConfChangeType.addLearnerNode, 5n, encodeMember(memberOf(5n))],
+      [ConfChangeType.updateNode, 2n, encodeMember(memberOf(2n, { ...unstarted, peerUrls }))],
+      [ConfChangeType.addNode, 4n, encodeConfigChangeContext({ member: promoted, isPromote: true })],
+    ],
+  );
+});
+
+test("one peer URL that no peer could connect to makes the whole list invalid", async () => {
+  const { changes } = fixture(three);
+  const peerUrls = ["http://new:2380", "http://new:99999"];
+  const outcomes = [await changes.add({ peerUrls, isLearner: false }), await changes.update(2n, peerUrls)];
+  assert.deepEqual(outcomes.map(codeOf), ["memberBadUrls", "memberBadUrls"]);
 });

@@ -5,10 +5,10 @@ import type { ReadDone } from "../requests/read-queue.ts";
 import { confirmLeadership } from "./confirm-leadership.ts";
 
 /** Calls `confirmLeadership` for a leader of term 2, and applies `change` to its state while the read is in flight. */
-function confirmAfter(change: { isSelf?: boolean; term?: number }): Promise<boolean> {
+function confirmAfter(change: { isSelf?: boolean; term?: number }, error?: Error): Promise<boolean> {
   const read = (done: ReadDone) => {
     Object.assign(leader, change);
-    done(undefined);
+    done(error);
   };
   const leader = { isSelf: true, term: 2 };
   return confirmLeadership({ leader, requests: { linearizableRead: read } } as MemberCore);
@@ -18,4 +18,8 @@ test("leadership is confirmed only if the member is still leader in the same ter
   assert.equal(await confirmAfter({}), true);
   assert.equal(await confirmAfter({ isSelf: false }), false);
   assert.equal(await confirmAfter({ term: 4 }), false);
+});
+
+test("leadership is not confirmed if the read fails", async () => {
+  assert.equal(await confirmAfter({}, new Error("timeout")), false);
 });

@@ -7,7 +7,7 @@ import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { LeaseCalls } from "./lease-calls.ts";
 
 /** Returns a member that considers itself the leader, and granted lease 1 with a TTL of 10 seconds a second ago. */
-function memberWith(confirmed: boolean) {
+function memberWith(confirmed: boolean, checkpointError?: Error) {
   const clock = new FakeClock();
   const common = { clock, log: silentLogger, metrics: new RecordedMetrics() };
   const lessor = Lessor.open({ ...common, backend: new MemoryBackend(), options: { minTtl: 1 } });
@@ -23,7 +23,7 @@ function memberWith(confirmed: boolean) {
     leaderId: () => 1n,
     isLeader: () => true,
     confirmLeadership: async () => confirmed,
-    proposeCheckpoint: (_request, done) => done(undefined),
+    proposeCheckpoint: (_request, done) => done(checkpointError),
   });
   return { calls, lessor };
 }
@@ -67,4 +67,21 @@ test("a lease renewal times out if the leader sends only malformed responses", a
     clock.advance(50);
   }
   assert.match(String(outcome), /request timed out/);
+});
+
+test("the renewal of a checkpointed lease succeeds only if the checkpoint is withdrawn", async () => {
+  for (const [error, outcome] of [
+    [undefined, { ttl: 10 }],
+    [new Error("leader changed"), "notLeader"],
+  ] as const) {
+    const { calls, lessor } = memberWith(true, error);
+    assert.deepEqual(await calls.renewHere(1n), { ttl: 10 });
+    lessor.checkpoint(1n, 5);
+    assert.deepEqual(await calls.renewHere(1n), outcome);
+  }
+});
+
+test("a client's renewal on the leader returns the TTL, or 0 for an unknown lease", async () => {
+  const { calls } = memberWith(true);
+  assert.deepEqual([await calls.renew(1n), await calls.renew(2n)], [10, 0]);
 });

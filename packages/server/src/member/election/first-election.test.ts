@@ -83,3 +83,19 @@ test("no early campaign starts if --initial-election-tick-advance is off, a lead
     assert.deepEqual(done, [0, 0, 0, 0]);
   }
 });
+
+test("a member does not campaign early if it learns of a leader while it waits for its turn", () => {
+  const { clock, facts } = started({ memberId: 2n, active: [1n] });
+  clock.advance(30);
+  facts.leader = 1n;
+  clock.advance(1_000);
+  assert.deepEqual(facts.stoodMs, []);
+});
+
+test("a member looks for its peers for five seconds, and no longer once it has a leader", () => {
+  const alone = started({});
+  alone.clock.advance(5_000);
+  const led = started({ leader: 2n });
+  led.clock.advance(10);
+  assert.deepEqual([alone.clock.pendingTimers, led.clock.pendingTimers], [0, 0]);
+});

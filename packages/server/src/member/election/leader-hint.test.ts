@@ -13,3 +13,7 @@ test("leaderId is field 5 of ResponseHeader, and a header that is decoded withou
   assert.deepEqual([...ResponseHeader.encode(ResponseHeader.create({ leaderId: 7n }))], [0x28, 7]);
   assert.equal("leaderId" in ResponseHeader.decode(new Uint8Array(0)), false);
 });
+
+test("3.5 is the first version that gives the leader hint", () => {
+  assert.equal(createLeaderHint("3.5.0")(7n), 7n);
+});

@@ -163,3 +163,21 @@ test("awaitLeaderOrMissing() resumes when a leader is elected, or after three el
   assert.deepEqual([0, 2_900, 100, 100].map(tickAfter), [1, 1, 1, 2]);
   assert.equal(history.awaitLeaderOrMissing(assert.fail), false);
 });
+
+test("at most 100,000 calls wait for a leader, and they resume in the turn of its election", () => {
+  const { clock, state, history } = fixture();
+  history.elected();
+  clock.advance(5_000);
+  state.leader = 0n;
+  history.tick();
+
+  let resumedCount = 0;
+  const resume = () => void resumedCount++;
+  for (let i = 0; i < 100_000; i++) history.awaitLeader(resume);
+  assert.equal(history.awaitLeader(resume), false);
+
+  history.elected();
+  state.leader = 2n;
+  clock.runTurn();
+  assert.equal(resumedCount, 100_000);
+});

@@ -66,7 +66,7 @@ function fixture() {
     assert.ok(settled, "waited in vain");
     return watched;
   };
-  return { clock, state, matches, since, obedient, leadership, finish };
+  return { clock, state, matches, since, obedient, leadership, finish, membership };
 }
 
 test("leadership goes to the voter that has been connected longest, if all have the committed entries", async () => {
@@ -146,4 +146,29 @@ test("a higher rank breaks a tie between successors, and rank 0 is chosen only i
   assert.equal(await handOver(), 3n);
   since.delete(3n);
   assert.equal(await handOver(), 2n);
+});
+
+test("leadership moves away from a member before its removal only if that member leads", async () => {
+  for (const [leader, removed, transfers, newLeader] of [
+    [1n, 2n, [], 1n],
+    [1n, 1n, [2n], 2n],
+    [2n, 2n, [1n], 1n],
+  ] as const) {
+    const { state, obedient, leadership, finish } = fixture();
+    state.leader = leader;
+    obedient.add(1n);
+    await finish(leadership.release(removed));
+    assert.deepEqual([state.transfers, state.leader], [transfers, newLeader]);
+  }
+});
+
+test("a voter waits an election timeout to take over from a leader that is being removed, and a learner does not try", async () => {
+  const { clock, state, membership, leadership, finish } = fixture();
+  state.leader = 2n;
+  await finish(leadership.release(2n));
+  assert.ok(clock.nowMs() >= 2_000 && clock.nowMs() < 2_200, `${clock.nowMs()} ms`);
+
+  membership.voters.shift();
+  await finish(leadership.release(2n));
+  assert.deepEqual(state.transfers, [1n]);
 });

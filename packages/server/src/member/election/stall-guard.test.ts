@@ -116,3 +116,26 @@ test("a leader stalled by a mass deletion stays leader and assumes its peers are
     assert.equal(guard.arePeersBusy, false);
   }
 });
+
+test("after deleting 20,000 keys, the peers count as busy for twice as long as the deletion took", () => {
+  const { clock, state, guard } = fixture();
+  clock.advance(5_000);
+  guard.applyBegan();
+  state.keys -= 20_000;
+  clock.advance(300);
+  guard.applyEnded();
+
+  clock.advance(599);
+  assert.equal(guard.arePeersBusy, true);
+  clock.advance(1);
+  assert.equal(guard.arePeersBusy, false);
+});
+
+test("an embedded leader keeps its leadership after a stall that its peers shared, or a leap of its clock", () => {
+  for (const embedding of [{ isSharedWithPeers: true }, { leaptMs: 5_000 }]) {
+    const { clock, state, pass } = fixture();
+    Object.assign(clock, embedding).advance(5_000);
+    pass(300);
+    assert.equal(state.given, 0);
+  }
+});

@@ -92,3 +92,11 @@ test("a new leader starts the countdowns only when it has applied the log, and r
   assert.equal(lessor.timeToLive(1n)?.ttl, 10);
   assert.deepEqual(asked, []);
 });
+
+test("a quorum check that succeeds after the loss of leadership starts no expiry", () => {
+  const { clock, expiry, asked } = fixture();
+  expiry.lead(0);
+  expiry.follow();
+  asked.pop()!(true);
+  assert.equal(clock.pendingTimers, 0);
+});

@@ -104,3 +104,15 @@ test("no commit is scheduled after stop()", () => {
   clock.advance(1000);
   assert.equal(commits.length, 0);
 });
+
+test("staged writes schedule no commit while one is running, or after a stop", () => {
+  const running = fixture();
+  void running.commitScheduler.commit();
+  const stopped = fixture();
+  stopped.commitScheduler.stop();
+
+  for (const { clock, commitScheduler } of [running, stopped]) {
+    commitScheduler.staged();
+    assert.equal(clock.pendingTimers, 0);
+  }
+});

@@ -21,6 +21,9 @@ import type { MemberState } from "../start/member-state.ts";
 import { EntryApplier, type EntryApplierParts } from "./entry-applier.ts";
 import type { ReadRounds } from "./read-rounds.ts";
 
+/** The errors of the requests in the entries at these indexes. */
+const errors: Record<number, Error> = { 3: etcdError("compacted"), 4: etcdError("leaseNotFound") };
+
 /**
  * Returns an applier whose store has applied up to index `held`, and an array of the node IDs whose membership changes reach the
  * Raft core.
@@ -41,7 +44,7 @@ function applier(
   const store = { appliedIndex: held, setApplied: () => {} };
   const parts = {
     state: {
-      machine: { applyChange, stage: () => {} },
+      machine: { applyChange, begin: (entry: Entry) => [1n, { error: errors[entry.index] }, "put"], stage: () => {} },
       store,
       backend,
       membership: { members: [] },
@@ -89,4 +92,67 @@ test("a stopping member that has applied only part of a batch applies no later b
   await stopping.applier.paused;
   stopping.applier.apply([removal(3, 9n)]);
   assert.deepEqual([stopping.nodes, stopping.applier.appliedIndex], [[7n], 1]);
+});
+
+function request(index: number): Entry {
+  return { type: EntryType.normal, term: 1, index, data: Uint8Array.of(1) };
+}
+
+test("requests that the store lacks are applied and timed, and only a compacted revision is an error that counts as a success", () => {
+  const clock = new FakeClock();
+  clock.advance(1000);
+  const observed: unknown[] = [];
+  const record = (kind: string) => ({ observe: (...values: unknown[]) => void observed.push([kind, ...values]) });
+  const proposedMs = [900];
+  const settle = () => {
+    clock.advance(100);
+    return proposedMs.pop();
+  };
+
+  const slowApplies = { inc: () => void observed.push("slow") };
+  const times = { clock, slowApplies, applyTimes: record("apply"), responseTimes: record("response") };
+  const parts = { held: 1, refuses: [], pending: { requestOf: () => undefined, settle }, ...times };
+  applier(new MemoryBackend(), parts).applier.apply([1, 2, 3, 4].map(request));
+  assert.deepEqual(observed, [
+    ["apply", "put", true, 100],
+    ["response", "put", true, 200],
+    ["apply", "put", true, 100],
+    ["apply", "put", false, 100],
+  ]);
+});
+
+test("a paused batch announces only its applied entries, and admits neither another batch nor a snapshot", async () => {
+  const events = new MemberEvents();
+  const announced: unknown[] = [];
+  events.entriesApplied.subscribe((entries) => announced.push(entries.map(({ index }) => index)));
+  events.emptyEntryApplied.subscribe(() => announced.push("empty"));
+  events.membersChanged.subscribe(() => announced.push("members"));
+  const work = [undefined, Promise.resolve()];
+  const one = applier(new MemoryBackend(), { held: 0, refuses: [], events, beforeEntry: () => work.shift() }).applier;
+
+  one.apply([request(1), { ...request(2), data: noBytes }, request(3)]);
+  assert.throws(() => one.apply([request(4)]), /a batch is applied only after the one before it/);
+  assert.throws(() => one.startAt(9, emptyConfState()), /no snapshot is installed in the middle of a batch/);
+  await one.paused;
+  assert.deepEqual(announced, [[1], "empty", [2, 3]]);
+});
+
+test("the applied index neither skips an entry nor goes back", () => {
+  const one = applier(new MemoryBackend(), { held: 0, refuses: [] }).applier;
+  one.startAt(5, emptyConfState());
+  assert.throws(() => one.apply([request(7)]), /entries are applied in order/);
+  assert.throws(() => one.startAt(4, emptyConfState()), /a snapshot never takes the applied index back/);
+});
+
+test("only the removal of the last voter is kept from the Raft core", () => {
+  for (const [voters, removed, passed] of [
+    [[1n], 1n, 0n],
+    [[1n], 2n, 2n],
+    [[1n, 2n], 1n, 1n],
+  ] as const) {
+    const { applier: one, nodes } = applier(new MemoryBackend(), { held: 0, refuses: [] });
+    one.startAt(1, { ...emptyConfState(), voters: [...voters] });
+    one.apply([removal(2, removed)]);
+    assert.deepEqual(nodes, [passed]);
+  }
 });

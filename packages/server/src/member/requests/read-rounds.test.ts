@@ -79,3 +79,44 @@ test("an unconfirmed read index request is retried every half second, and fails 
   assert.equal(counted.slow, 2);
   assert.equal(asked.length, 2 + 13);
 });
+
+test("an urgent read completes before its index is applied, but only once a quorum has confirmed it", () => {
+  const { rounds, seen, asked, read } = fixture(1n);
+  rounds.addUrgent(() => void seen.push("urgent"));
+  read("usual");
+  rounds.releaseUrgent();
+  assert.equal(seen.length, 0);
+
+  rounds.confirm([{ context: asked[0]!, index: 5 }]);
+  rounds.releaseUrgent();
+  assert.deepEqual(seen, ["urgent"]);
+  rounds.release(5);
+  assert.deepEqual(seen, ["urgent", "usual"]);
+});
+
+test("reads wait two milliseconds for an unconfirmed round, and time out counted from the first of them", () => {
+  const { clock, rounds, seen, asked, read } = fixture(1n);
+  const roundCounts = ["a", "b", "c"].map((name) => {
+    clock.advance(1);
+    read(name);
+    return asked.length;
+  });
+  assert.deepEqual(roundCounts, [1, 1, 2]);
+
+  const failedCounts = [6_997, 1, 1].map((ms) => {
+    clock.advance(ms);
+    rounds.tick();
+    return seen.length;
+  });
+  assert.deepEqual(failedCounts, [0, 1, 3]);
+});
+
+test("a read is refused while the queue is full, and an idle member requests no read index", () => {
+  const { clock, rounds, seen, asked, read } = fixture(1n);
+  clock.advance(1_000);
+  rounds.tick();
+  assert.equal(asked.length, 0);
+
+  for (let i = 0; i <= 10; i++) read(String(i));
+  assert.deepEqual(seen, ["10: etcdserver: too many requests"]);
+});

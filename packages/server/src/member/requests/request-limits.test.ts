@@ -145,3 +145,33 @@ test("the quota counts used pages and staged writes, without spare pages, and fr
   usage.countsFreePages = true;
   assert.equal(usage.bytes, 920);
 });
+
+test("a batch has proposals of one term only", () => {
+  const { clock, submissions, add } = proposerOf();
+  for (const term of [undefined, 2, 2, 3]) add(1, { term });
+  clock.runTurn();
+  assert.equal(submissions.length, 3);
+});
+
+test("the queue holds 256 MiB, including repeated proposals, and timed-out proposals free their share", () => {
+  const { proposer, clock, state, submissions } = proposerOf();
+  const large = new Uint8Array(64 * 1024 * 1024);
+  let id = 100n;
+  const room = () => {
+    const before = proposer.pending.count;
+    for (let i = 0; i < 5; i++) proposer.add({ id: id++, data: large }, () => {}, Infinity);
+    return proposer.pending.count - before;
+  };
+  assert.equal(room(), 4);
+
+  clock.runTurn();
+  submissions[0]!.repeat();
+  assert.equal(room(), 3);
+
+  // From now on, the log takes no batch.
+  Object.assign(state, { propose: () => "dropped" });
+  clock.advance(1000);
+  assert.equal(room(), 0);
+  proposer.expire(() => etcdError("timeout"));
+  assert.equal(room(), 4);
+});
