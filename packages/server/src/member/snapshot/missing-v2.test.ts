@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PeerRelease } from "../../ports/index.ts";
+import type { PeerRelease, PeerRequest } from "../../ports/index.ts";
+import { memberOf, responseOf } from "../testing/scripted-peers.ts";
 import { checkNoV2Missing } from "./missing-v2.ts";
 
 const ours = { version: "3.7.1", isOurs: true };
@@ -40,4 +41,20 @@ test("a snapshot is rejected if its sender's release is unknown", async () => {
 test("a snapshot from a member that has a v2 store is always accepted", async () => {
   for (const sender of [ours, { version: "3.5.21", isOurs: false }])
     await check({ sender, isHolding: true, third: true });
+});
+
+test("only the other members are asked, and one whose response is unknown may hold v2 keys", async () => {
+  const asked: string[] = [];
+  const network = {
+    releaseOf: (id: bigint) => ({ ...ours, isOurs: id !== 2n }),
+    request: async (id: bigint, { method, path }: PeerRequest) => {
+      asked.push(`${id}: ${method} ${path}`);
+      return responseOf(404, "not found");
+    },
+  };
+  const membership = { members: [1n, 2n, 3n].map((id) => memberOf(id)) };
+
+  const checked = checkNoV2Missing(2n, { memberId: 1n, membership, network, v2: { hasKeys: false } });
+  await assert.rejects(checked, /and m3 may hold some/);
+  assert.deepEqual(asked, ["3: GET /v2/held"]);
 });

@@ -128,3 +128,27 @@ test("a backend that builds replacement stores gets the content instead of a fil
   await inbox.complete(snapshotAt(30), new MemoryBackend());
   assert.deepEqual([installed, names.size], [[nameAt(20), nameAt(30)], 0]);
 });
+
+test("a received snapshot needs room for a copy, unless the backend builds a replacement store from it", async (t) => {
+  const replacements: Replacements = {
+    names: async () => [],
+    write: async (_name, pairs) => {
+      for await (const _ of pairs);
+    },
+    install: async () => {},
+    remove: async () => {},
+  };
+
+  for (const place of [replacements, undefined]) {
+    const { disk, receive } = fixture(place);
+    t.mock.method(disk, "freeBytes", async () => 32 * 2 ** 20);
+    await (place === undefined ? assert.rejects(receive(1), { code: "ENOSPC" }) : receive(1));
+  }
+});
+
+test("receiving and installing a snapshot closes every file", async () => {
+  const { disk, inbox, receive } = fixture();
+  await receive(1);
+  await inbox.install(snapshotAt(1), new MemoryBackend());
+  assert.deepEqual(disk.trace().match(/^(create|open|close)/gm), ["create", "close", "open", "close"]);
+});

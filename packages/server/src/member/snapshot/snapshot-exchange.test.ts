@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Message, MessageType, newMessage, noBytes } from "@etcd-ts/raft";
-import { silentLogger } from "../../ports/index.ts";
+import { buckets, silentLogger } from "../../ports/index.ts";
 import { FakeClock, FakeDisk, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { type CoreState, type Extension, Extensions } from "../../state/apply/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
@@ -10,7 +10,9 @@ import { SnapshotInbox } from "./snapshot-inbox.ts";
 import { encodeContent } from "./store-content.ts";
 
 /** Returns a SnapshotExchange on fakes. `state.openViews` counts open backend views, and `contents` collects the snapshots sent. */
-function fixture() {
+function fixture(
+  options: { scope?: Extension["scope"]; peerKinds?: readonly string[] | undefined; backend?: MemoryBackend } = {},
+) {
   const state = { openViews: 0, commitFails: false, metadataFails: false };
   const contents: AsyncIterable<Uint8Array>[] = [];
   const notSent: bigint[] = [];
@@ -19,7 +21,7 @@ function fixture() {
   const extension: Extension = {
     kinds: ["example"],
     keyPrefix: "example/",
-    scope: "cluster",
+    scope: options.scope ?? "cluster",
     fence: { isInUse: () => fence.inUse, lack: "", remedy: "", snapshotRefusal: "unsupported" },
     open: () => ({ apply: () => undefined, reload: () => {} }),
   };
@@ -33,9 +35,14 @@ function fixture() {
     return { get, slice: () => [], scan: () => undefined, close: () => void state.openViews-- };
   };
   const exchange = new SnapshotExchange({
-    state: { backend: { view }, auth: { store: auth }, extensions },
+    state: { backend: options.backend ?? { view }, auth: { store: auth }, extensions },
     network: {
-      releaseOf: (id: bigint) => ({ version: "3.7.1", isOurs: true, isFirstRelease: id === 3n || undefined }),
+      releaseOf: (id: bigint) => ({
+        version: "3.7.1",
+        isOurs: true,
+        isFirstRelease: id === 3n || undefined,
+        extensions: options.peerKinds,
+      }),
       takesPairs: async () => true,
       sendSnapshot: (_message: Message, content: AsyncIterable<Uint8Array>) => void contents.push(content),
     },
@@ -117,5 +124,23 @@ test("unused received snapshots do not accumulate on disk", async () => {
     );
     assert.equal((await disk.readdir(dir)).length, 1);
     state.store.appliedIndex = index;
+  }
+});
+
+test("no snapshot is sent to a member that lacks an extension whose data is in the view, although it is no longer in use", async () => {
+  for (const [scope, recordPrefix, peerKinds, isSent] of [
+    ["data", "example/", undefined, false],
+    ["data", "example/", ["other"], false],
+    ["data", "example/", ["example"], true],
+    ["data", "other/", undefined, true],
+    ["cluster", "example/", undefined, true],
+  ] as const) {
+    const backend = new MemoryBackend();
+    backend.put(buckets.meta, new TextEncoder().encode(`${recordPrefix}record`), Uint8Array.of(1));
+    await backend.commit();
+
+    const { contents, send } = fixture({ scope, peerKinds, backend });
+    await send(2n);
+    assert.equal(contents.length, Number(isSent), `${scope} ${recordPrefix} ${peerKinds}`);
   }
 });

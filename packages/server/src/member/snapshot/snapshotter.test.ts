@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType, MemoryStorage, noBytes } from "@etcd-ts/raft";
-import { DiskError, type DiskErrorCode, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics } from "../../ports/testing/index.ts";
+import { DiskError, type DiskErrorCode } from "../../ports/index.ts";
+import { FakeClock, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import { CommitScheduler } from "../requests/commit-scheduler.ts";
 import { Snapshotter, type SnapshotterParts } from "./snapshotter.ts";
 
@@ -14,10 +14,11 @@ async function* noTree(): AsyncGenerator<Uint8Array> {}
 function fixture(
   commit: () => Promise<void>,
   tree: (afterPause: () => void) => AsyncGenerator<Uint8Array> = noTree,
-  { workedMs = 0, replayBytesMax = Number.POSITIVE_INFINITY } = {},
+  { workedMs = 0, replayBytesMax = Number.POSITIVE_INFINITY, maxSnapshots = 0, isSending = false } = {},
 ) {
   const seen: string[] = [];
   const clock = new FakeClock();
+  const log = new RecordedLog();
   const durationSeconds = new RecordedMetrics().histogram({ name: "seconds", help: "" });
   const onFatal = (error: Error) => void seen.push(`fatal: ${error.message}`);
   const backend = { stagedBytes: 0, commit };
@@ -40,7 +41,7 @@ function fixture(
       raftLog,
       clock,
       durationSeconds,
-      log: silentLogger,
+      log,
       onFatal,
       reader,
       replayBytesMax,
@@ -49,12 +50,12 @@ function fixture(
         saveSnapshot: async () => void seen.push("recorded"),
         release: async () => void seen.push("released"),
       },
-      files: { saveStream, prune: async () => {} },
-      isSending: () => false,
+      files: { saveStream, prune: async () => void seen.push("pruned") },
+      isSending: () => isSending,
     } as unknown as SnapshotterParts,
-    { snapshotCount: 5, snapshotCatchupEntries: 1, maxSnapshots: 0 },
+    { snapshotCount: 5, snapshotCatchupEntries: 1, maxSnapshots },
   );
-  return { seen, snapshotter, raftLog, clock };
+  return { seen, snapshotter, raftLog, clock, log, reading };
 }
 
 test("a snapshot is taken after the backend commit, and the log is compacted up to it, less snapshotCatchupEntries", async () => {
@@ -67,7 +68,7 @@ test("a snapshot is taken after the backend commit, and the log is compacted up 
 
 test("a snapshot is retried after a resource shortage; any other disk error is fatal", async () => {
   let code: DiskErrorCode | undefined;
-  const { seen, snapshotter, raftLog, clock } = fixture(
+  const { seen, snapshotter, raftLog, clock, log } = fixture(
     async () => {},
     async function* tree() {
       if (code !== undefined) throw new DiskError(code, { operation: "write", path: "snap" });
@@ -82,6 +83,10 @@ test("a snapshot is retried after a resource shortage; any other disk error is f
   };
   for (const shortage of ["ENOSPC", "EMFILE", "ENOMEM"] as const) {
     assert.deepEqual(await attempt(shortage), ["committed", "closed"]);
+    assert.match(
+      String(log.take(/^warn: failed to save a raft snapshot; will retry$/)[0]?.[1]?.["error"]),
+      /^write snap/,
+    );
     assert.deepEqual(await attempt(), [], "no retry before the backoff");
     clock.advance(1_000);
   }
@@ -187,4 +192,63 @@ test("200 MiB of entries trigger a snapshot before snapshotCount is reached", as
   }
   await snapshotter.idle();
   assert.ok(seen.includes("recorded"));
+});
+
+test("old snapshot files are pruned with a snapshot, at most every 30 seconds", async () => {
+  const { seen, snapshotter, clock, reading } = fixture(async () => {}, noTree, { maxSnapshots: 2 });
+  const prunes: boolean[] = [];
+  for (const afterMs of [0, 29_999, 1]) {
+    clock.advance(afterMs);
+    reading.index = 8 + prunes.length;
+    snapshotter.installed(5, confState());
+    await snapshotter.idle();
+    assert.deepEqual(seen.splice(0), ["file", "closed"]);
+
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+    prunes.push(seen.splice(0).includes("pruned"));
+  }
+  assert.deepEqual(prunes, [true, false, true]);
+});
+
+test("a v2 tree of more than 512 MiB is omitted from the snapshot file, with a warning", async () => {
+  const mebibyte = new Uint8Array(2 ** 20);
+  for (const extraBytes of [0, 1]) {
+    async function* tree(afterPause: () => void) {
+      for (let count = 0; count < 512; count++) yield mebibyte;
+      afterPause();
+      yield new Uint8Array(extraBytes);
+    }
+    const { seen, snapshotter, log } = fixture(async () => {}, tree);
+    snapshotter.applied(10, confState);
+    await snapshotter.idle();
+
+    const warning = [
+      "warn: omitted the v2 store from a snapshot file because it is too large",
+      { "snapshot-index": 10, "max-size-bytes": 512 * 2 ** 20 },
+    ];
+    assert.deepEqual(log.take(/^warn/), extraBytes > 0 ? [warning] : []);
+    assert.deepEqual(seen, ["committed", "file", "closed", "recorded", "released"]);
+  }
+});
+
+test("one snapshot runs at a time, and giving up does not affect the next one", async () => {
+  async function* tree(afterPause: () => void) {
+    afterPause();
+    yield noBytes;
+  }
+  const { seen, snapshotter } = fixture(async () => {}, tree);
+  await snapshotter.giveUp();
+  snapshotter.applied(10, confState);
+  snapshotter.applied(10, confState);
+  await snapshotter.idle();
+
+  assert.deepEqual(seen, ["committed", "file", "closed", "recorded", "released"]);
+});
+
+test("the log is not compacted while a peer receives a snapshot", async () => {
+  const { snapshotter, raftLog } = fixture(async () => {}, noTree, { isSending: true });
+  snapshotter.applied(10, confState);
+  await snapshotter.idle();
+  assert.equal(raftLog.firstIndex(), 1);
 });

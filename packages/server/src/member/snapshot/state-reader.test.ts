@@ -1,13 +1,16 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Request } from "@etcd-ts/proto";
 import { buckets } from "../../ports/index.ts";
 import { FakeClock } from "../../ports/testing/index.ts";
+import { V2Store } from "../../state/v2/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { StateReader, type StateReaderParts } from "./state-reader.ts";
 
 test("view() includes the writes staged before it but no later ones, and records its lifetime as the snapshot duration", async () => {
   const backend = new MemoryBackend();
   const clock = new FakeClock();
+  clock.advance(7000);
   const seconds: number[] = [];
   const commitScheduler = { commit: () => backend.commit() };
   const snapshotSeconds = { observe: (value: number) => void seconds.push(value) };
@@ -24,4 +27,25 @@ test("view() includes the writes staged before it but no later ones, and records
   assert.deepEqual(seconds, []);
   view.close();
   assert.deepEqual(seconds, [1.5]);
+});
+
+test("a download of the v2 keys has the staged writes, and frees its view and its turn, as a reading of the state does", async (t) => {
+  const backend = new MemoryBackend();
+  const v2 = V2Store.open({ backend });
+  v2.apply(Request.create({ method: "PUT", path: "/1/key", val: "staged" }));
+  v2.stage();
+  const open = backend.view.bind(backend);
+  const close = t.mock.fn();
+  t.mock.method(backend, "view", () => ({ ...open(), close }));
+  const snapshotSeconds = { observe() {} };
+  const reader = new StateReader({ backend, commitScheduler: backend, v2, clock: new FakeClock(), snapshotSeconds });
+
+  // Only eight downloads may run at once.
+  for (let download = 0; download < 9; download++) {
+    let text = "";
+    for await (const piece of reader.keys()) text += new TextDecoder().decode(piece);
+    assert.match(text, /"staged"/);
+  }
+  (await reader.open()).close();
+  assert.equal(close.mock.callCount(), 10);
 });

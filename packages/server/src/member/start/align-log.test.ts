@@ -1,10 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EntryType } from "@etcd-ts/raft";
-import { type FakeDisk, RecordedMetrics } from "../../ports/testing/index.ts";
+import { type FakeDisk, RecordedLog, RecordedMetrics } from "../../ports/testing/index.ts";
 import type { MemoryDisk } from "../../storage/backend/testing/index.ts";
-import { Wal } from "../../storage/wal/index.ts";
+import { inspectWal, Wal } from "../../storage/wal/index.ts";
+import type { MemberOptions } from "../member-options.ts";
 import { BareHost, countOf, put } from "../testing/bare-host.ts";
+import { baseOptions } from "../testing/base-options.ts";
+import { alignLog } from "./align-log.ts";
+import { openState } from "./member-state.ts";
+import { openStorage } from "./open-storage.ts";
 
 const walDir = "m1.etcd/member/wal";
 
@@ -69,4 +74,52 @@ test("the only remaining member elects itself even if its WAL, written by an ear
   const member = await host.start();
   await put(host, member, "a");
   await member.stop();
+});
+
+/** Starts a stopped member on a log that ends before its store, or not. Returns the log's hard state before the member runs. */
+async function alignedState(changes: { isShort: boolean; isSameTerm?: boolean; options: Partial<MemberOptions> }) {
+  const host = new BareHost();
+  const first = await host.start();
+  await put(host, first, "a");
+  const older = host.disk.copy();
+  await put(host, first, "b");
+  await first.stop();
+  if (changes.isSameTerm === false) await (await host.start()).stop();
+  if (changes.isShort) host.disk = older;
+
+  const log = new RecordedLog();
+  const ports = { ...host, log, metrics: new RecordedMetrics(), extensions: [] };
+  const options = { ...baseOptions, ...changes.options };
+  const storage = await openStorage(ports, options, () => assert.fail("the WAL exists"));
+  const source = { backend: host.openBackend(), identity: storage.identity, term: () => 0 };
+  const state = openState({ ...ports, passwords: undefined }, options, source);
+  const lastIndex = storage.raftLog.lastIndex();
+  await alignLog({ ports, options, storage, state });
+
+  const { hardState } = await inspectWal(host.disk.cutPower({ survival: "none" }), walDir);
+  assert.deepEqual({ ...hardState }, { ...storage.raftLog.initialState().hardState });
+  assert.equal(hardState.commit, state.store.appliedIndex);
+  assert.deepEqual(
+    log.take(/^warn: the WAL ends before the store; continuing/).map(([, fields]) => fields),
+    changes.isShort ? [{ "last-index": lastIndex, "applied-index": state.store.appliedIndex }] : [],
+  );
+  return { termsAdded: hardState.term - first.term, hasVoted: hardState.vote !== 0n };
+}
+
+test("a log that continues from the store durably keeps its vote, unless the store is of a later term", async () => {
+  for (const options of [{ acceptsShortWal: true }, { forceNewCluster: true }]) {
+    assert.deepEqual(await alignedState({ isShort: true, options }), { termsAdded: 0, hasVoted: true });
+    const later = await alignedState({ isShort: true, isSameTerm: false, options });
+    assert.deepEqual(later, { termsAdded: 1, hasVoted: false });
+  }
+});
+
+test("a resumption durably raises the term of the log and clears its vote, but never lowers the term", async () => {
+  const resumed = (term: number) => {
+    const resumption = { term } as NonNullable<MemberOptions["resumption"]>;
+    return alignedState({ isShort: false, options: { resumption } });
+  };
+
+  assert.deepEqual(await resumed(1), { termsAdded: 0, hasVoted: true });
+  assert.deepEqual(await resumed(9), { termsAdded: 7, hasVoted: false });
 });

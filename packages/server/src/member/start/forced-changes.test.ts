@@ -119,3 +119,19 @@ test("a member that its log does not know adds itself first, and gets its URLs a
     "update 1",
   ]);
 });
+
+test("a removed member does not count as a third voter", async () => {
+  const { changes } = await force([removal(3n), emptyEntry], { commit: 11 });
+  assert.deepEqual(changes, ["generation after 12, commit 11", "remove 2"]);
+});
+
+test("a member with a new address updates its URLs last", async () => {
+  const { changes } = await force([], { voters: [1n, 2n] }, { terms: { ...terms, hasNewAddress: true } });
+  assert.deepEqual(changes, ["generation after 10, commit 10", "remove 2", "update 1"]);
+});
+
+test("a recovery that claims to lose nothing must keep the whole log", async () => {
+  const lossless = { terms: { ...terms, loss: "none" } } as const;
+  await force([emptyEntry], { commit: 11 }, lossless);
+  await assert.rejects(force([emptyEntry], {}, lossless), /a recovery without loss keeps the whole log/);
+});

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LeaseGrantRequest, Request } from "@etcd-ts/proto";
 import type { Backend, BackendPair } from "../../ports/index.ts";
+import { RecordedLog } from "../../ports/testing/index.ts";
 import { isFailure, writeApplied } from "../../state/mvcc/index.ts";
 import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { writeDatabase } from "../../storage/bolt/index.ts";
@@ -222,4 +223,24 @@ test("the store's extra size after an import does not count against the quota, a
   await put(host, second, "k".repeat(500));
   await second.stop();
   assert.ok(!(await host.start(options)).admits(500));
+});
+
+test("an import is logged, and a database that is ahead of the WAL is refused", async () => {
+  const { host, end } = await leave();
+  const path = `${snapshots}/db`;
+  const log = new RecordedLog();
+  host.log = log;
+  host.disk.place(path, end);
+  await host.begin();
+  const { "applied-index": appliedIndex } = log.take(/starting local member/)[0]![1]!;
+  assert.deepEqual(log.take(/: import/), [
+    ["info: importing the bbolt database of Go etcd", { path, "consistent-index": appliedIndex }],
+    ["info: imported the database", { path }],
+  ]);
+
+  const other = new BareHost();
+  await (await other.start()).stop();
+  other.store = new MemoryDisk();
+  other.disk.place(path, end);
+  await assert.rejects(other.begin(), /db is at applied index \d+ but the WAL ends at \d+: log segments are missing/);
 });

@@ -10,6 +10,7 @@ import { inspectWal, Wal, WalCorruptionError } from "../../storage/wal/index.ts"
 import { BareHost, baseOptions, put } from "../testing/index.ts";
 import { backUpV2 } from "./back-up-v2.ts";
 import { exportStore } from "./export-store.ts";
+import { openDatabase } from "./import-database.ts";
 import { versionsIn } from "./plan-start.ts";
 
 const paths = { from: baseOptions, to: { dataDir: "copy", walDir: undefined } };
@@ -109,4 +110,51 @@ test("a /version response needs a server version, and its cluster version may be
   });
   for (const text of ["", "{}", '{"etcdserver":"v3.6.1"}', '{"etcdserver":"3.6"}', '{"etcdserver":["3.6.1"]}'])
     assert.equal(parse(text), undefined);
+});
+
+test("a v2 write that is only in the WAL prevents an export to a release without v2, but a v3 write does not", async () => {
+  for (const isV2 of [true, false]) {
+    const host = new BareHost();
+    const member = await host.start();
+    await host.until(() => member.membership.clusterVersion !== undefined);
+    await member.stop();
+
+    const again = await host.start();
+    await put(host, again, "a");
+    if (isV2) await host.done((done) => again.proposeV2(Request.create({ method: "PUT", path: "/1/b" }), done));
+    host.disk = host.disk.killProcess();
+
+    const options = { ...baseOptions, dropsV2: false };
+    const exporting = exportStore({ ...portsOf(host), extensions: [] }, { options, backend: host.openBackend() });
+    await (isV2 ? assert.rejects(exporting, /the store is behind the WAL/) : exporting);
+  }
+});
+
+test("an export durably records a committed snapshot at the store's index, once however often it runs", async () => {
+  const { host, member } = await running();
+  await member.stop();
+  await exported(host);
+  await exported(host);
+
+  const snapshots = await Wal.validSnapshots(
+    { disk: host.disk.cutPower({ survival: "none" }) },
+    { dir: "m1.etcd/member/wal" },
+  );
+  assert.deepEqual(
+    snapshots.map(({ index }) => index),
+    [0, member.appliedIndex],
+  );
+});
+
+test("a v2 backup of a stopped member has a database with its last index, and leaves nothing open or locked", async () => {
+  const { host, member } = await running();
+  await member.stop();
+  const before = host.disk.trace().length;
+  const lastIndex = await backUpV2(portsOf(host), paths);
+
+  const trace = host.disk.trace().slice(before);
+  assert.match(trace, /^lock m1.etcd\/LOCK$/m);
+  assert.match(trace, /^lock m1.etcd\/member\/wal/m);
+  assert.equal(trace.match(/^close /gm)?.length, trace.match(/^(open|create) /gm)?.length);
+  assert.equal((await openDatabase(host.disk, "copy/member/snap/db"))?.appliedIndex, lastIndex);
 });

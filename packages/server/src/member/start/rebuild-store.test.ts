@@ -1,12 +1,19 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PutRequest } from "@etcd-ts/proto";
+import { MessageType, newMessage, noBytes } from "@etcd-ts/raft";
 import type { PeerReceiver } from "../../ports/index.ts";
-import { MemoryDisk } from "../../storage/backend/testing/index.ts";
+import { LonelyNetwork, RecordedMetrics } from "../../ports/testing/index.ts";
+import { MemoryBackend, MemoryDisk } from "../../storage/backend/testing/index.ts";
 import { MemberPeers } from "../cluster/member-peers.ts";
+import { SnapshotInbox } from "../snapshot/snapshot-inbox.ts";
+import { encodeContent } from "../snapshot/store-content.ts";
 import { BareCluster, type BareClusterHost } from "../testing/bare-cluster.ts";
-import { countOf, text } from "../testing/bare-host.ts";
-import { damagedStorePath, scheduleRebuild } from "./rebuild-store.ts";
+import { BareHost, countOf, text } from "../testing/bare-host.ts";
+import { baseOptions } from "../testing/base-options.ts";
+import { emptyEntry, raftLogOf } from "../testing/log-entries.ts";
+import { openStorage } from "./open-storage.ts";
+import { damagedStorePath, rebuildStore, scheduleRebuild } from "./rebuild-store.ts";
 
 let keys = 0;
 
@@ -126,4 +133,59 @@ test("a member that has rebuilt its store from a peer still learns of peers that
   const reports = t.mock.method(MemberPeers.prototype, "onUnsupported", () => {});
   receivers.at(-1)!.onUnsupported?.(1n);
   assert.equal(reports.mock.callCount(), 1);
+});
+
+test("a second request for a rebuild keeps the first corrupt store, and discards the partly rebuilt one", async () => {
+  const { disk } = new BareCluster().add("m1");
+  for (const version of [1, 2]) {
+    disk.place("data/member/store/content", Uint8Array.of(version));
+    await scheduleRebuild(disk, "data");
+
+    assert.equal(await disk.stat("data/member/store"), undefined);
+    assert.deepEqual(disk.contents(`${damagedStorePath("data")}/content`), Uint8Array.of(1));
+  }
+});
+
+test("a forced start does not wait for a peer to rebuild its store", async () => {
+  const cluster = await BareCluster.start(2, { snapshotCount: 3 });
+  await putSome(cluster, 3);
+  await cluster.pass(2_000);
+  const [host] = cluster.hosts as [BareClusterHost];
+  await loseStore(cluster, host);
+
+  host.options = { forceNewCluster: true };
+  await assert.rejects(cluster.run(host), /no other member to copy from/);
+});
+
+test("a rebuild keeps the vote, the commit index and the later entries, unless the snapshot supersedes them", async () => {
+  for (const [index, term, hardState, lastIndex] of [
+    [10, 1, { term: 2, vote: 2n, commit: 12 }, 14],
+    [11, 2, { term: 2, vote: 2n, commit: 12 }, 14],
+    [13, 2, { term: 2, vote: 2n, commit: 13 }, 14],
+    [13, 3, { term: 3, vote: 0n, commit: 13 }, 13],
+  ] as const) {
+    const host = new BareHost();
+    const ports = { ...host, metrics: new RecordedMetrics() };
+    const opened = await openStorage(ports, baseOptions, async () => ({ memberId: 1n, clusterId: 2n }));
+    const raftLog = raftLogOf(Array.from({ length: 4 }, () => ({ ...emptyEntry, term: 2 })));
+    raftLog.setHardState({ term: 2, vote: 2n, commit: 12 });
+    await scheduleRebuild(host.disk, baseOptions.dataDir);
+
+    const snapshot = { data: noBytes, metadata: { index, term, confState: raftLog.initialState().confState } };
+    const message = { ...newMessage(MessageType.snap, 1n), snapshot };
+    const content = encodeContent(new MemoryBackend().view());
+    const start = (receiver: PeerReceiver) => void receiver.onSnapshot(message, content, { isDatabase: false });
+    const rebuilding = rebuildStore({
+      ports,
+      options: baseOptions,
+      storage: { ...opened, raftLog },
+      network: Object.assign(new LonelyNetwork(), { start }),
+      inbox: new SnapshotInbox({ ...ports, dir: "m1.etcd/member/snap" }),
+      backend: host.openBackend(),
+    });
+    await host.done((done) => void rebuilding.then(() => done(), done));
+
+    assert.deepEqual({ ...raftLog.initialState().hardState }, hardState);
+    assert.deepEqual([raftLog.firstIndex(), raftLog.lastIndex()], [index + 1, lastIndex]);
+  }
 });

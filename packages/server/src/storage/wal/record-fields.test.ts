@@ -46,3 +46,15 @@ test("given a record with one changed byte, readRecordFields() and the generated
     { numRuns: 2000 },
   );
 });
+
+test("readRecordFields() agrees with the generated codec on every truncation, and on boundary values in every byte", () => {
+  const edges = [0, 1, 0x08, 0x0f, 0x10, 0x1a, 0x20, 0x7f, 0x80, 0xff];
+  for (const crc of [1, 0xffff_ffff]) {
+    const bytes = walpb.Record.encode({ type: 2, crc, data: Uint8Array.of(0x10, 1) });
+
+    for (let at = 0; at < bytes.length; at++) {
+      for (const changed of [bytes.slice(0, at), ...edges.map((byte) => bytes.with(at, byte))])
+        assert.deepEqual(read(changed), naive(changed), `${changed}`);
+    }
+  }
+});

@@ -172,3 +172,19 @@ test("a power cut at any operation of saveStream() leaves the old snapshot or th
     assert.ok(found?.metadata.index === 9 || (!isSaved && found?.metadata.index === 5));
   }
 });
+
+test("a snapshot file counts as recorded only if both its index and its term match", async () => {
+  const { files } = await setUp();
+  await files.save(snapshotOf(5));
+  assert.equal(await files.loadNewest(known(snapshotOf(5, 2), snapshotOf(6))), undefined);
+});
+
+test("pruning is durable and never removes the newest file, and no snapshot is empty", async () => {
+  const { disk, files } = await setUp();
+  for (const index of [5, 6]) await files.save(snapshotOf(index));
+  await assert.rejects(files.save(snapshotOf(0)), /a snapshot covers at least one entry/);
+  await assert.rejects(files.prune(0), /the newest snapshot file is always kept/);
+
+  await files.prune(1);
+  assert.deepEqual(await disk.cutPower({ survival: "none" }).readdir(dir), ["0000000000000001-0000000000000006.snap"]);
+});

@@ -49,3 +49,14 @@ test("the fixed sync modes 'direct' and 'pool' ignore latency and write size", (
   pool.tookPool(0.001, 0);
   assert.equal(pool.choosesDirect(1, 0), false);
 });
+
+test("a write of 512 KiB, a direct sync of 5 ms and a pool sync of 1 ms still count as fast", () => {
+  const policy = new SyncPolicy("adaptive");
+  policy.tookDirect(5, 0);
+  assert.deepEqual([policy.choosesDirect(512 * 1024, 3), policy.choosesDirect(512 * 1024 + 1, 3)], [true, false]);
+
+  policy.tookDirect(6, 0);
+  assert.equal(policy.choosesDirect(1, 0), false);
+  policy.tookPool(1, 60);
+  assert.equal(policy.choosesDirect(1, 0), true);
+});

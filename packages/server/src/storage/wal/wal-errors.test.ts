@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DiskError, type DiskErrorCode } from "../../ports/index.ts";
-import { throwWithRepair, WalCorruptionError, WalFailedError } from "./wal-errors.ts";
+import { ShortWalError, throwWithRepair, WalCorruptionError, WalFailedError } from "./wal-errors.ts";
 
 const diskError = (code: DiskErrorCode) => new DiskError(code, { operation: "write", path: "file" });
 
@@ -30,4 +30,9 @@ test("the errors of a WAL name the file and keep their cause", () => {
     corrupt.message,
     /^file at 8: expected this, found that\. .*etcdctl member remove.*etcdutl snapshot restore/,
   );
+});
+
+test("the evidence of a short WAL describes the fault without the advice", () => {
+  const { evidence } = new ShortWalError({ file: "file", offset: 8, expected: "this", found: "that" });
+  assert.equal(evidence, "the WAL is older than the other files (file: expected this, found that)");
 });

@@ -142,3 +142,38 @@ test("a snapshot from the leader beyond the end of the log ends the reading of c
   await wal.saveSnapshot(snapshotAt(8, 2));
   assert.equal(await read(5, 9), "5/1");
 });
+
+test("the readers accept a cut record only at the end of the last segment, and close every file", async () => {
+  for (const isLast of [true, false]) {
+    const { fakes, disk, wal } = await filled();
+    await appended(wal, { entries: [entryOf(7)] });
+    await wal.close();
+    const path = `${walDir}/${(await segmentNames(disk)).at(isLast ? -1 : 0)}`;
+    const bytes = disk.contents(path);
+    disk.place(path, bytes.slice(0, bytes.findLastIndex((byte) => byte !== 0) - 2));
+
+    const before = disk.trace().length;
+    const outcomes = await Promise.allSettled([
+      inspectWal(disk, walDir),
+      Wal.validSnapshots(fakes, { dir: walDir }),
+      Wal.read(fakes, { dir: walDir, snapshot: { index: 0, term: 0 } }),
+    ]);
+    for (const outcome of outcomes)
+      assert.equal(outcome.status === "rejected" ? outcome.reason.file : undefined, isLast ? undefined : path);
+
+    await readCommittedEntries(disk, walDir, { firstIndex: 1, lastIndex: 9, consume: async () => {} });
+    const trace = disk.trace().slice(before);
+    assert.equal(trace.match(/^close /gm)?.length, trace.match(/^open /gm)?.length);
+  }
+});
+
+test("segments before a gap, which an interrupted removal leaves, are not searched for snapshots", async () => {
+  const { fakes, disk, wal } = await filled();
+  await wal.saveSnapshot(snapshotAt(5));
+  await disk.remove(`${walDir}/${(await segmentNames(disk))[1]}`);
+
+  assert.deepEqual(
+    (await Wal.validSnapshots(fakes, { dir: walDir })).map(({ index }) => index),
+    [5],
+  );
+});

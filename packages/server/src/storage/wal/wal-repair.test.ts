@@ -80,3 +80,25 @@ test("a WAL is repaired even if there is no room for the copy", async () => {
   assert.equal(fakes.log.take(/failed to keep a copy/)[0]?.[1]?.["path"], `${path}.broken`);
   assert.equal(await disk.stat(`${path}.broken`), undefined);
 });
+
+test("a WAL whose last segment is missing is refused", async () => {
+  const { fakes } = await written();
+  const { wal } = await openWal(fakes, tuning);
+  await appended(wal, { entries: [entryOf(3, 1, 8000)] });
+  await appended(wal, { entries: [entryOf(4)] });
+  await wal.close();
+
+  const file = `${walDir}/${(await segmentNames(fakes.disk))[1]}`;
+  await fakes.disk.remove(file);
+  const loss = { file, expected: "a segment with synced records", found: "no such file" };
+  await assert.rejects(openWal(fakes, tuning), loss);
+});
+
+test("no copy is kept of a segment that is intact, or only short", async () => {
+  const { fakes, path, zero, start } = await written();
+  await (await openWal(fakes, { ...tuning, acceptsLostEnd: true })).wal.close();
+  zero(start);
+  await openWal(fakes, { ...tuning, acceptsShortWal: true });
+
+  assert.equal(await fakes.disk.stat(`${path}.broken`), undefined);
+});
