@@ -34,7 +34,13 @@ test("an unknown field of any wire type is skipped, wherever it stands", () => {
 });
 
 test("a truncated field, an overlong number or a group makes a change invalid", () => {
-  const malformed = [...unknownFields.map((field) => field.slice(0, -1)), [0x48, ...filler(10), 1], [0x4b, ...filler(4)], [0x4b], [0x4a]];
+  const malformed = [
+    ...unknownFields.map((field) => field.slice(0, -1)),
+    [0x48, ...filler(10), 1],
+    [0x4b, ...filler(4)],
+    [0x4b],
+    [0x4a],
+  ];
   for (const field of malformed) {
     assert.equal(decodeConfChange(bytes(...field)), undefined);
     assert.equal(decodeConfChangeV2(bytes(...field)), undefined);

@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MessageType, newMessage } from "../message.ts";
 import { maxUnconfirmedReads } from "../read-only.ts";
 import { changeOf, entryAt, routes, ScriptedNode } from "../testing/scripted-node.ts";
 
@@ -107,14 +106,10 @@ test("a read of an earlier term is never confirmed, and its heartbeat response d
 });
 
 test("the number of reads that wait for the first commit of a term is bounded", () => {
-  const { raw } = new ScriptedNode({ config: { readOnlyOption: "lease-based", checkQuorum: true } });
-  const fromPeer = (type: MessageType) => raw.step({ ...newMessage(type, 1n), from: 2n, term: 2, index: 2 });
-  raw.campaign();
-  raw.advance(raw.ready());
-  fromPeer(MessageType.voteResp);
-  raw.advance(raw.ready());
+  const node = new ScriptedNode({ config: { readOnlyOption: "lease-based", checkQuorum: true } });
+  node.win();
+  for (let i = 0; i <= maxUnconfirmedReads; i++) node.raw.readIndex(context);
 
-  for (let i = 0; i <= maxUnconfirmedReads; i++) raw.readIndex(context);
-  fromPeer(MessageType.appResp);
-  assert.equal(raw.ready().readStates.length, maxUnconfirmedReads);
+  node.acknowledge(2n);
+  assert.equal(node.reads.length, maxUnconfirmedReads);
 });

@@ -6,6 +6,7 @@ import { CatchUps } from "./catch-ups.ts";
 /** Returns a peer that is still far behind after a snapshot transfer that took `transferMs`. */
 function afterTransfer(transferMs: number) {
   const clock = new FakeClock();
+  clock.advance(1_000_000);
   const peer = { isReceiving: true, isFarBehind: true };
   const catchUps = new CatchUps({ clock, isSendingTo: () => peer.isReceiving, isFarBehind: () => peer.isFarBehind });
   const needsLogAfter = (ms: number) => {

@@ -1,29 +1,36 @@
-// Tests what the driver of a follower writes and syncs, and that nothing leaves it before the write has completed.
+// Tests what the driver of a replica writes and syncs, and that nothing leaves it before the write has completed.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { type Entry, type Message, MessageType, newMessage, noBytes, RawNode, type Snapshot } from "@etcd-ts/raft";
+import { type Entry, type Message, MessageType, newMessage, noBytes, type Snapshot } from "@etcd-ts/raft";
 import { FakeClock } from "../../ports/testing/index.ts";
 import type { WalBatch } from "../../storage/wal/index.ts";
 import type { LogConsumer } from "../replicated-log.ts";
 import { drainMicrotasks } from "../testing/index.ts";
 import { changeEntry, emptyEntry, raftLogOf } from "../testing/log-entries.ts";
-import { RaftDriver } from "./raft-driver.ts";
+import { RaftReplica, type RaftReplicaParts } from "./raft-replica.ts";
 
 const atEnd = { index: 11, logTerm: 1 };
 const twelfth = { ...emptyEntry, index: 12 };
 
+interface FixtureOptions {
+  readonly eleventh?: Entry;
+  readonly voters?: bigint[];
+  readonly consumer?: Partial<LogConsumer>;
+}
+
 /** Returns a follower in term 1 whose entry 11 is stored and not committed. Its WAL writes complete only when the test says so. */
-function fixture({ eleventh = emptyEntry, consumer = {} }: { eleventh?: Entry; consumer?: Partial<LogConsumer> } = {}) {
+function fixture({ eleventh = emptyEntry, voters = [1n, 2n, 3n], consumer = {} }: FixtureOptions = {}) {
   const clock = new FakeClock();
-  const raftLog = raftLogOf([eleventh]);
+  const raftLog = raftLogOf([eleventh], { voters });
   const config = { id: 1n, electionTick: 10, heartbeatTick: 1, asyncStorageWrites: true, random: { below: () => 0 } };
   const seen = { writes: [] as WalBatch[], sent: [] as Message[], applied: [] as number[], fatal: [] as string[] };
+  const leaders: bigint[] = [];
   const pending: ((error?: Error) => void)[] = [];
   const stalls = { appendBegan() {}, appendEnded() {}, applyBegan() {}, applyEnded() {}, arePeersBusy: false };
   const apply = (entries: readonly Entry[]) => void seen.applied.push(...entries.map(({ index }) => index));
+  const leader = { id: 0n, isSelf: false, term: 1, sinceMs: undefined, updateTerm() {} };
 
-  const driver = new RaftDriver({
-    node: new RawNode({ ...config, storage: raftLog }),
+  const parts: RaftReplicaParts = {
     memberId: 1n,
     session: 1n,
     named: { reserve: () => true, release() {} },
@@ -32,27 +39,37 @@ function fixture({ eleventh = emptyEntry, consumer = {} }: { eleventh?: Entry; c
     network: { send: (message) => void seen.sent.push(message), flush() {}, releaseOf: () => undefined },
     heartbeats: { sending() {} },
     clock,
-    leader: { update() {}, updateTerm() {} },
+    leader: { ...leader, update: (state) => void leaders.push(state.leader) },
     stalls,
-    consumer: () =>
-      ({
-        appliedIndex: () => seen.applied.at(-1) ?? 10,
-        apply,
-        hasPendingProposals: () => false,
-        ...consumer,
-      }) as LogConsumer,
     sendSnapshot() {},
     onFatal: (error) => void seen.fatal.push(error.message),
-  });
+  };
+  const replica = new RaftReplica(parts, { ...config, storage: raftLog });
+  const appliedIndex = () => seen.applied.at(-1) ?? 10;
+  replica.attach({ appliedIndex, apply, hasPendingProposals: () => false, ...consumer } as LogConsumer);
 
   const receive = (type: keyof typeof MessageType, fields: Partial<Message>) => {
-    driver.step([{ ...newMessage(MessageType[type], 1n), from: 2n, term: 1, ...fields }]);
+    replica.step([{ ...newMessage(MessageType[type], 1n), from: 2n, term: 1, ...fields }]);
     clock.runTurn();
   };
   const complete = (error?: Error) => {
     for (const done of pending.splice(0)) done(error);
   };
-  return { ...seen, driver, clock, raftLog, stalls, receive, complete };
+  return { ...seen, leaders, replica, clock, raftLog, stalls, receive, complete };
+}
+
+/** Returns the leader of a pair in term 2. Both members have its first entry, 12, and it has no write in flight. */
+function leading(options: FixtureOptions = {}) {
+  const parts = fixture({ voters: [1n, 2n], ...options });
+  parts.replica.campaign();
+  parts.complete();
+  parts.receive("voteResp", { term: 2 });
+  parts.complete();
+  parts.receive("appResp", { term: 2, index: 12 });
+  parts.complete();
+
+  parts.sent.length = parts.writes.length = 0;
+  return parts;
 }
 
 test("a new term, a vote in the known term, and entries are each synced before the response leaves", () => {
@@ -71,10 +88,10 @@ test("a new term, a vote in the known term, and entries are each synced before t
 });
 
 test("a commit index alone is not synced, and reaches the page cache with the next tick", () => {
-  const { driver, writes, applied, receive } = fixture();
+  const { replica, writes, applied, receive } = fixture();
   receive("heartbeat", { commit: 11 });
-  driver.tick();
-  driver.tick();
+  replica.tick();
+  replica.tick();
 
   assert.deepEqual(applied, [11]);
   assert.deepEqual(writes, [
@@ -84,43 +101,43 @@ test("a commit index alone is not synced, and reaches the page cache with the ne
 });
 
 test("a membership change is applied only when its commit index is synced", () => {
-  const { driver, writes, applied, receive, complete } = fixture({
+  const { replica, writes, applied, receive, complete } = fixture({
     eleventh: changeEntry({ type: 1, nodeId: 3n, context: noBytes }),
   });
   receive("heartbeat", { commit: 11 });
-  driver.tick();
-  assert.deepEqual([writes.map(({ mustSync }) => mustSync), applied, driver.applyLag], [[true], [], 1]);
+  replica.tick();
+  assert.deepEqual([writes.map(({ mustSync }) => mustSync), applied, replica.applyLag], [[true], [], 1]);
 
   complete();
-  assert.deepEqual([applied, driver.applyLag], [[11], 0]);
+  assert.deepEqual([applied, replica.applyLag], [[11], 0]);
 });
 
 test("a failed write is fatal once, and nothing is acknowledged or proposed afterwards", () => {
-  const { driver, sent, fatal, writes, receive, complete } = fixture();
+  const { replica, sent, fatal, writes, receive, complete } = fixture();
   receive("app", { ...atEnd, entries: [twelfth] });
   receive("vote", { index: 12, logTerm: 1, term: 2 });
   complete(new Error("EIO"));
   receive("heartbeat", { term: 2, commit: 11 });
-  driver.tick();
+  replica.tick();
 
   assert.deepEqual([fatal, sent, writes.length], [["EIO"], [], 2]);
-  assert.equal(driver.propose([noBytes], undefined), "dropped");
+  assert.equal(replica.propose([noBytes], undefined), "dropped");
 });
 
 test("the failure of the write on a tick is fatal too", () => {
-  const { driver, fatal, receive, complete } = fixture();
+  const { replica, fatal, receive, complete } = fixture();
   receive("heartbeat", { commit: 11 });
   complete();
-  driver.tick();
+  replica.tick();
   complete(new Error("EIO"));
 
   assert.deepEqual(fatal, ["EIO"]);
 });
 
 test("a write that completes after the stop is not acknowledged", () => {
-  const { driver, sent, receive, complete } = fixture();
+  const { replica, sent, receive, complete } = fixture();
   receive("vote", atEnd);
-  driver.stop();
+  replica.stop();
   complete();
 
   assert.deepEqual(sent, []);
@@ -133,13 +150,13 @@ test("a leader that contradicts the log stops the member with an error instead o
 });
 
 test("a follower does not campaign while its peers may be busy with a mass deletion", () => {
-  const { driver, stalls, sent } = fixture();
+  const { replica, stalls, sent } = fixture();
   stalls.arePeersBusy = true;
-  for (let tick = 0; tick < 30; tick++) driver.tick();
+  for (let tick = 0; tick < 30; tick++) replica.tick();
   assert.equal(sent.length, 0);
 
   stalls.arePeersBusy = false;
-  for (let tick = 0; tick < 10; tick++) driver.tick();
+  for (let tick = 0; tick < 10; tick++) replica.tick();
   assert.equal(sent.length, 2);
 });
 
@@ -151,7 +168,7 @@ test("later writes wait for a snapshot's installation, which may fail, or end af
     parts.receive("app", { index: 20, logTerm: 1, entries: [{ ...emptyEntry, index: 21 }] });
     assert.equal(parts.writes.length, 0);
 
-    if (isStopped) parts.driver.stop();
+    if (isStopped) parts.replica.stop();
     await drainMicrotasks();
     return [parts.writes.map(({ entries }) => entries.length), parts.raftLog.firstIndex(), parts.fatal];
   };
@@ -168,7 +185,7 @@ test("later writes wait for a paused apply, which may fail, or end after the sto
     parts.receive("app", { ...atEnd, entries: [twelfth] });
     assert.equal(parts.writes.length, 1);
 
-    if (isStopped) parts.driver.stop();
+    if (isStopped) parts.replica.stop();
     await drainMicrotasks();
     parts.clock.runTurn();
     return [parts.writes.length, parts.fatal];
@@ -188,4 +205,134 @@ test("a follower whose disk hangs drops the leader's appends before the WAL's qu
   complete();
   receive("app", append);
   assert.equal(writes.length, 4097);
+});
+
+const ownRemoval = { id: 0n, type: 1, nodeId: 1n, context: noBytes } as const;
+
+test("the leader of a pair sends its own removal as committed only after its own sync has succeeded", () => {
+  const commitsSent = (end: (parts: ReturnType<typeof fixture>) => void) => {
+    const parts = leading();
+    assert.equal(parts.replica.proposeConfChange(ownRemoval), "accepted");
+    assert.deepEqual([parts.sent, parts.writes.map(({ mustSync }) => mustSync)], [[], [true, true]]);
+
+    end(parts);
+    return parts.sent.map(({ commit }) => commit);
+  };
+
+  assert.deepEqual(
+    commitsSent(({ complete }) => complete()),
+    [13],
+  );
+  assert.deepEqual(
+    commitsSent(({ complete }) => complete(new Error("EIO"))),
+    [],
+  );
+  assert.deepEqual(
+    commitsSent(({ replica, complete }) => [replica.stop(), complete()]),
+    [],
+  );
+});
+
+test("a stopped replica drops a membership change", () => {
+  const { replica } = leading();
+  replica.stop();
+  assert.equal(replica.proposeConfChange(ownRemoval), "dropped");
+});
+
+test("a proposal that is bound to a term is dropped in any other term", () => {
+  const { replica } = leading();
+  assert.deepEqual([replica.propose([noBytes], 1), replica.propose([noBytes], 2)], ["dropped", "accepted"]);
+});
+
+test("a replica has unapplied entries until its whole log is applied", () => {
+  const { replica, receive } = fixture();
+  assert.equal(replica.hasUnapplied, true);
+
+  receive("heartbeat", { commit: 11 });
+  assert.equal(replica.hasUnapplied, false);
+});
+
+test("a follower reports each change of its leader once, also when it forgets the leader", () => {
+  const { replica, leaders, receive } = fixture();
+  replica.start([]);
+  receive("heartbeat", {});
+  receive("heartbeat", {});
+  replica.forgetLeader();
+
+  assert.deepEqual(leaders, [2n, 0n]);
+});
+
+test("advanceTick() brings an election forward, and a candidate of a pair then asks the witness once", () => {
+  const { replica, complete } = fixture({ voters: [1n, 2n] });
+  const requests: string[] = [];
+  replica.onWitnessRequest(({ type }) => void requests.push(type));
+  replica.setWitness(1);
+  for (let tick = 0; tick < 15; tick++) {
+    replica.advanceTick();
+    complete();
+  }
+
+  assert.deepEqual(requests, ["vote"]);
+});
+
+test("a leader probes an unreachable follower, resumes after a snapshot's result, and transfers its leadership", () => {
+  const { replica, raftLog, sent, receive, complete } = leading();
+  const state = () => replica.status().progress.get(2n)?.state;
+  replica.propose([noBytes]);
+  complete();
+  replica.reportUnreachable(2n);
+  assert.equal(state(), "probe");
+
+  raftLog.compact(13);
+  receive("heartbeatResp", { term: 2 });
+  assert.equal(state(), "snapshot");
+  replica.reportSnapshot(2n, false);
+  assert.equal(state(), "probe");
+
+  replica.transferLeader(2n);
+  receive("appResp", { term: 2, index: 13 });
+  assert.equal(sent.at(-1)?.type, MessageType.timeoutNow);
+});
+
+test("a confirmed read reaches the consumer", () => {
+  const reads: unknown[] = [];
+  const { replica, receive } = fixture({ consumer: { confirmReads: (states) => void reads.push(...states) } });
+  receive("readIndexResp", { index: 11, entries: [emptyEntry] });
+  replica.tick();
+
+  assert.deepEqual(reads, [{ index: 11, context: noBytes }]);
+});
+
+test("entries that change no hard state are written without one, and a response alone is not synced", () => {
+  const { writes, receive } = fixture();
+  receive("app", { ...atEnd, entries: [twelfth] });
+  receive("app", atEnd);
+
+  assert.deepEqual(writes, [
+    { hardState: undefined, entries: [twelfth], mustSync: true },
+    { hardState: undefined, entries: [], mustSync: false },
+  ]);
+});
+
+test("a snapshot is installed with the hard state that it brings", () => {
+  const states: unknown[] = [];
+  const installSnapshot = async (_snapshot: Snapshot, hardState: unknown) => void states.push(hardState);
+  const { raftLog, receive } = fixture({ consumer: { installSnapshot } });
+  const { confState } = raftLog.initialState();
+  receive("snap", { term: 3, snapshot: { data: noBytes, metadata: { confState, index: 20, term: 2 } } });
+
+  assert.deepEqual(states, [{ term: 3, vote: 0n, commit: 20 }]);
+});
+
+test("a lost proposal is repeated only when an entry of a later term has really been applied", () => {
+  const repeatsWith = (consumer: Partial<LogConsumer>) => {
+    const { replica, receive, complete } = leading({ consumer });
+    let repeats = 0;
+    replica.propose([noBytes], undefined, { isPending: () => true, takeForResend: () => [], repeat: () => repeats++ });
+    receive("app", { term: 3, index: 12, logTerm: 2, entries: [{ ...emptyEntry, index: 13, term: 3 }], commit: 13 });
+    complete();
+    return repeats;
+  };
+
+  assert.deepEqual([repeatsWith({}), repeatsWith({ apply() {} })], [1, 0]);
 });

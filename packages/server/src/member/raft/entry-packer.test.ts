@@ -41,3 +41,24 @@ test("EntryPacker does not copy entries that nearly fill their underlying buffer
 
   assert.ok(entries.every(({ data }, at) => data === before[at]));
 });
+
+test("EntryPacker copies only data of up to 64 KiB that wastes more than half its size, and that may be off the heap", () => {
+  const isCopied = (bufferBytes: number, start: number, end: number) => {
+    const data = () => new Uint8Array(bufferBytes).subarray(start, end);
+    const entries = Array.from({ length: 128 }, (_, index) => ({
+      type: EntryType.normal,
+      term: 1,
+      index,
+      data: data(),
+    }));
+    const before = entries[0]!.data;
+
+    const packer = new EntryPacker();
+    for (const entry of entries) packer.add(entry);
+    return entries[0]!.data !== before;
+  };
+
+  assert.deepEqual([isCopied(100_000, 0, 65_536), isCopied(100_000, 0, 65_537)], [true, false]);
+  assert.deepEqual([isCopied(151, 0, 100), isCopied(150, 0, 100)], [true, false]);
+  assert.deepEqual([isCopied(200, 0, 65), isCopied(200, 1, 65), isCopied(200, 0, 64)], [true, true, false]);
+});

@@ -37,3 +37,23 @@ test("after evicting sessions, ForwardLedger still accepts no duplicate, and acc
     }),
   );
 });
+
+test("a full ForwardLedger evicts the session with the lowest commit index, and refuses forwards up to that index", () => {
+  for (const commits of [
+    [0, 5],
+    [5, 0],
+  ]) {
+    const ledger = new ForwardLedger(1, { sessionsMax: 2 });
+    for (const commit of [...commits, 9])
+      assert.ok(ledger.accept({ vote: BigInt(commit), index: 0, rejectHint: 0, commit }));
+
+    assert.deepEqual(
+      [0n, 5n, 9n].map((session) => ledger.isMissing(session, 0)),
+      [true, false, false],
+    );
+    assert.deepEqual(
+      [0, 1].map((commit) => ledger.accept({ vote: 9n, index: 1, rejectHint: 0, commit })),
+      [false, true],
+    );
+  }
+});

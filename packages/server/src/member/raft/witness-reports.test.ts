@@ -1,7 +1,7 @@
 // Tests what the link to the witness logs, and when it starts a new epoch.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { noBytes, type WitnessRequest } from "@etcd-ts/raft";
+import { MessageType, newMessage, noBytes, type WitnessRequest } from "@etcd-ts/raft";
 import { FakeClock, RecordedLog } from "../../ports/testing/index.ts";
 import { drainMicrotasks } from "../testing/index.ts";
 import { WitnessLink, type WitnessLinkParts } from "./witness-link.ts";
@@ -11,11 +11,12 @@ const hold: WitnessRequest = { type: "hold", from: 1n, epoch: 4, term: 2, sequen
 function fixture() {
   const clock = new FakeClock();
   const log = new RecordedLog();
+  const reports: unknown[] = [];
   const state = { witnessRole: "none", isLeader: true, proposals: 0, ask: (_request: WitnessRequest) => {} };
   const membership = { witness: { id: 0xan, url: "file:///witness", epoch: 4 }, voters: [1n, 2n] };
   const raft = Object.assign(state, {
     onWitnessRequest: (ask: typeof state.ask) => Object.assign(state, { ask }),
-    reportWitness() {},
+    reportWitness: (_request: WitnessRequest, payload: unknown) => void reports.push(payload),
   });
   const parts = {
     raft,
@@ -26,7 +27,7 @@ function fixture() {
     isLeader: () => state.isLeader,
     configure: async () => state.proposals++,
   };
-  return { link: new WitnessLink(parts as unknown as WitnessLinkParts), clock, log, state, membership };
+  return { link: new WitnessLink(parts as unknown as WitnessLinkParts), clock, log, state, membership, reports };
 }
 
 test("only the first failure of a series of witness requests is logged", async () => {
@@ -79,4 +80,40 @@ test("only the leader of an even number of voters proposes a missing epoch, one 
     [0, 0, 0],
   );
   assert.deepEqual([await proposalsWith(0, 2, true), await proposalsWith(0, 4, true)], [1, 1]);
+});
+
+test("a request fails after three election timeouts, and its late result is not reported", async () => {
+  const { link, clock, state, reports } = fixture();
+  link.connect(async () => noBytes);
+  state.ask(hold);
+  clock.advance(2999);
+  assert.equal(reports.length, 0);
+
+  clock.advance(1);
+  await drainMicrotasks();
+  assert.deepEqual(reports, [undefined]);
+});
+
+test("nothing is reported for a request of another epoch, or after the stop", async () => {
+  const { link, clock, state, reports } = fixture();
+  state.ask(hold);
+  link.stop();
+  state.ask({ ...hold, epoch: 3 });
+
+  await drainMicrotasks();
+  clock.advance(3000);
+  assert.deepEqual(reports, []);
+});
+
+test("messages are filtered, requests sent and epochs proposed only while a witness is set", async () => {
+  const { link, state, membership, reports } = fixture();
+  const messages = [2n, 3n].map((from) => ({ ...newMessage(MessageType.vote, 1n), from }));
+  link.admits = ({ from }) => from === 2n;
+  assert.deepEqual(link.filter(messages), [messages[0]]);
+
+  Object.assign(membership, { witness: undefined });
+  state.ask(hold);
+  link.tick();
+  await drainMicrotasks();
+  assert.deepEqual([link.filter(messages), link.epoch, state.proposals, reports], [messages, 0, 0, []]);
 });

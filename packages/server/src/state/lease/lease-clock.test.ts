@@ -42,3 +42,22 @@ test("the lease clock advances only 200 ms while a renewal waits 5 s for the dis
   run(1000);
   assert.equal(clock.nowMs(), 1200);
 });
+
+test("the lease clock stays stopped while one of two overlapping operations is still pending", async () => {
+  const { clock, run } = fixture();
+  void clock.during(new Promise(() => {}));
+  await clock.during(Promise.resolve());
+  run(5000);
+  assert.equal(clock.nowMs(), 200);
+});
+
+test("a leap of the member's clock counts in full, and hides no pause", () => {
+  const source = { realMs: 0, leaptMs: 5000, nowMs: () => source.realMs + source.leaptMs };
+  const clock = new LeaseClock(source);
+  clock.tick();
+
+  source.leaptMs += 60_000;
+  assert.equal(clock.nowMs(), 65_000);
+  source.realMs += 1000;
+  assert.equal(clock.nowMs(), 65_200);
+});

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { buckets, silentLogger } from "../../ports/index.ts";
-import { FakeClock, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
+import { buckets } from "../../ports/index.ts";
+import { FakeClock, RecordedLog, RecordedMetrics, SeededRandom } from "../../ports/testing/index.ts";
 import { MemoryBackend } from "../../storage/backend/testing/index.ts";
 import { chooseLeaseId, LeaseCorruptError, Lessor, type LessorOptions, minLeaseTtl } from "./index.ts";
 
@@ -13,7 +13,7 @@ function setUp(options: Partial<LessorOptions> = {}) {
   const parts = {
     backend: new MemoryBackend(),
     clock: new FakeClock(),
-    log: silentLogger,
+    log: new RecordedLog(),
     metrics: new RecordedMetrics(),
   };
   const open = (): Lessor => Lessor.open({ ...parts, options: { minTtl: 2, ...options } });
@@ -267,4 +267,111 @@ describe("restart and checkpoints", () => {
     backend.put(buckets.lease, Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 9), Uint8Array.of(8, 8, 16, 60));
     assert.throws(open, LeaseCorruptError);
   });
+});
+
+describe("withdrawal of checkpoints", () => {
+  test("withdrawals() lists the checkpointed leases up to its limit, also after a restart", () => {
+    const { lessor, open, log } = setUp();
+    for (const id of [1n, 2n, 3n, 4n]) lessor.grant(id, 600);
+    for (const id of [2n, 3n, 4n]) lessor.checkpoint(id, 100);
+
+    assert.deepEqual(
+      open().withdrawals(2),
+      [2n, 3n].map((id) => ({ id, remainingTtl: 0 })),
+    );
+    assert.deepEqual(log.take().at(-1), ["info: restored leases", { "lease-count": 4 }]);
+  });
+
+  test("a renewal must withdraw a proposed checkpoint until a withdrawal that began after it has been applied", () => {
+    const { lessor } = setUp();
+    lessor.grant(1n, 600);
+    lessor.promote(0);
+    const mustWithdraw = () => {
+      const renewal = lessor.keepAlive(1n);
+      return renewal.outcome === "renewed" && renewal.withdrawCheckpoint;
+    };
+    lessor.noteProposed({ id: 1n, remainingTtl: 0 });
+    assert.equal(mustWithdraw(), false);
+
+    lessor.noteProposed({ id: 1n, remainingTtl: 300 });
+    const endEarlier = lessor.beginWithdrawal(1n);
+    lessor.noteProposed({ id: 1n, remainingTtl: 200 });
+    endEarlier();
+    assert.equal(mustWithdraw(), true);
+
+    lessor.beginWithdrawal(1n)();
+    assert.equal(mustWithdraw(), false);
+  });
+
+  test("a lease is short only if it exists, has no checkpoint and will get none", () => {
+    const { lessor } = setUp();
+    lessor.promote(0);
+    for (const [id, ttl] of [
+      [1n, 60],
+      [2n, 60],
+      [3n, 600],
+    ] as const)
+      lessor.grant(id, ttl);
+    lessor.checkpoint(2n, 30);
+
+    assert.deepEqual(
+      [1n, 2n, 3n, 4n].map((id) => lessor.isShort(id)),
+      [true, false, false, false],
+    );
+  });
+});
+
+test("reload() replaces the leases and their keys with those of the store, and ends the leadership", () => {
+  const { lessor, open } = setUp();
+  lessor.grant(1n, 60);
+  lessor.attach(1n, bytes("a"));
+  lessor.promote(0);
+  assert.deepEqual([...lessor.attached()], [["a", 1n]]);
+
+  const other = open();
+  other.revoke(1n);
+  other.grant(2n, 60);
+  lessor.reload();
+  assert.deepEqual([lessor.leases(), [...lessor.attached()], lessor.keepAlive(2n).outcome], [[2n], [], "notLeader"]);
+});
+
+test("timeToLive() returns the keys only on request, and nothing for an unknown lease", () => {
+  const { lessor } = setUp();
+  lessor.grant(1n, 60);
+  lessor.attach(1n, bytes("a"));
+
+  assert.deepEqual([lessor.timeToLive(1n), lessor.timeToLive(2n)], [{ ttl: 60, grantedTtl: 60, keys: [] }, undefined]);
+});
+
+test("a lease ID beyond 64 signed bits is a programming error", () => {
+  assert.throws(() => setUp().lessor.grant(2n ** 63n, 60), /a lease id is a signed 64-bit integer/);
+});
+
+test("a new leader postpones only the expiries that exceed the rate, whatever the order of the grants", () => {
+  const { lessor } = setUp({ expiriesPerSecond: 1 });
+  for (const [at, ttl] of [100, 100, 9, 9, 10].entries()) lessor.grant(BigInt(at + 1), ttl);
+  lessor.promote(0);
+
+  assert.deepEqual(
+    [1n, 2n, 3n, 4n, 5n].map((id) => lessor.timeToLive(id)?.ttl),
+    [100, 101, 9, 10, 11],
+  );
+});
+
+test("the lease metrics have etcd's names and descriptions", (t) => {
+  const { metrics, open } = setUp();
+  const declarations = [t.mock.method(metrics, "counter"), t.mock.method(metrics, "histogram")];
+  open();
+
+  const declared = declarations.flatMap(({ mock }) => mock.calls.map(({ arguments: [options] }) => options));
+  assert.deepEqual(
+    declared.map(({ name, help }) => `${name}: ${help}`),
+    [
+      "etcd_debugging_lease_granted_total: The total number of granted leases.",
+      "etcd_debugging_lease_revoked_total: The total number of revoked leases.",
+      "etcd_debugging_lease_renewed_total: The number of renewed leases seen by the leader.",
+      "etcd_debugging_server_lease_expired_total: The total number of expired leases.",
+      "etcd_debugging_lease_ttl_total: Bucketed histogram of lease TTLs.",
+    ],
+  );
 });
