@@ -6,6 +6,7 @@ import { entryAt, snapshotAt } from "../testing/scripted-node.ts";
 import { type Entry, noBytes } from "../types.ts";
 import { MemoryStorage } from "./memory-storage.ts";
 import { RaftLog } from "./raft-log.ts";
+import type { StorageError } from "./storage.ts";
 import { UnstableLog } from "./unstable-log.ts";
 
 const indexesOf = (entries: Entry[] | string) => (typeof entries === "string" ? entries : entries.map((e) => e.index));
@@ -151,11 +152,11 @@ test("a snapshot is handed out once, and the completed write of an older one doe
 test("the log passes on a compaction that its storage reports, and any other missing entry is fatal", (t) => {
   const log = newLog();
   log.commitTo(5);
-  const entries = t.mock.method(log.storage, "entries", () => "compacted");
+  const entries = t.mock.method(log.storage, "entries", () => "compacted" as StorageError);
   assert.equal(log.slice(4, 8, Infinity), "compacted");
   assert.throws(() => log.nextCommitted(true), /committed entries from 4 on are compacted/);
 
-  entries.mock.mockImplementation(() => "unavailable");
+  entries.mock.mockImplementation((): StorageError => "unavailable");
   assert.throws(() => log.slice(4, 8, Infinity), /entries \[4, 6\) are unavailable in the storage/);
 
   t.mock.method(log.storage, "term", () => "unavailable");
