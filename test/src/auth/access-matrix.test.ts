@@ -224,7 +224,14 @@ test("every gRPC method but the public ones refuses a client without a user", as
   const member = await SecuredMember.start(dir, []);
   await member.v3("auth/enable");
   const { plain, secure } = member.listeners.at(-1)!;
-  const open: unknown[] = [Auth.Authenticate, Auth.AuthStatus, Health.Check, Health.List, Health.Watch];
+  const open: unknown[] = [
+    Auth.Authenticate,
+    Auth.AuthStatus,
+    Health.Check,
+    Health.List,
+    Health.Watch,
+    services.Requests.Position,
+  ];
   const methods = Object.values(services).flatMap((service) => Object.values<MethodInfo<unknown, unknown>>(service));
   using anonymous = new EtcdClient({ endpoints: plain });
   using nameless = new EtcdClient({ endpoints: secure, ...certificates.nameless });
