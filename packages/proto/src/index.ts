@@ -27,6 +27,7 @@ export {
 } from "./codec/index.ts";
 export { formatGoDuration, type ParsedDuration, readGoDuration } from "./duration/index.ts";
 export {
+  auditRefusalText,
   EtcdError,
   type EtcdErrorCode,
   type EtcdErrorOptions,

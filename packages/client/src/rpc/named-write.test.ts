@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { type EtcdErrorCode, LeaseGrantResponse, PutResponse, services, wireErrors } from "@etcd-ts/proto";
+import {
+  auditRefusalText,
+  type EtcdErrorCode,
+  grpcCodes,
+  LeaseGrantResponse,
+  PutResponse,
+  services,
+  wireErrors,
+} from "@etcd-ts/proto";
 import { Metadata, type UnaryCall } from "@etcd-ts/wire";
 import { ManualClock } from "@etcd-ts/wire/testing";
 import { EtcdClient, type EtcdClientOptions } from "../index.ts";
@@ -9,7 +17,7 @@ import { FakeMembers } from "../testing/index.ts";
 const { Auth, Health, KV, Lease, Requests } = services;
 
 /** What a member does with its successive writes. `old` as the first item makes it a member that does not know request IDs. */
-type Script = ("old" | "ok" | "hang" | "crash" | EtcdErrorCode | `final ${EtcdErrorCode}`)[];
+type Script = ("old" | "ok" | "hang" | "crash" | "audit" | EtcdErrorCode | `final ${EtcdErrorCode}`)[];
 
 /** Returns a client of scripted members, and the writes that they receive, as "host id position". */
 function fixture(t: TestContext, scripts: Record<string, Script>, options: Partial<EtcdClientOptions> = {}) {
@@ -76,6 +84,8 @@ function succeed(call: UnaryCall): void {
 }
 
 function fail(call: UnaryCall, action: string): void {
+  if (action === "audit") return call.fail({ code: grpcCodes.unavailable, message: auditRefusalText });
+
   const { grpc: code, text: message } = wireErrors[action.replace("final ", "") as EtcdErrorCode];
   const metadata = Metadata.of(action.startsWith("final") ? [["etcd-request-outcome", "final"]] : []);
   call.fail({ code, message, metadata });
@@ -91,6 +101,9 @@ const cases: [title: string, scripts: Record<string, Script>, outcome: RegExp, s
   ["its member has no leader", { a: ["noLeader"], b: ["ok"] }, /^ok/, ["a id1 p1", "b id2 p2"]],
   ["no member has a leader", { a: ["noLeader"], b: ["noLeader"] }, /^noLeader/, ["a id1 p1", "b id2 p2"]],
   ["it is refused", { a: ["noSpace"], b: ["ok"] }, /^noSpace/, ["a id1 p1"]],
+  ["its member cannot write its audit log", { a: ["audit"], b: ["ok"] }, /^ok/, ["a id1 p1", "b id2 p2"]],
+  ["its only member cannot write its audit log", { a: ["audit"] }, /its audit log$/, ["a id1 p1"]],
+  ["a replica has no data yet", { a: ["replicaLoading"] }, /^replicaLoading/, ["a id1 p1"]],
   ["writes are paused", { a: ["writesPaused"], b: ["ok"] }, /^writesPaused/, ["a id1 p1"]],
   ["its position is too old", { a: ["requestIdTooOld", "ok"] }, /^ok/, ["a id1 p1", "a id2 p2"]],
   ["the leader is old", { a: ["requestIdUnsupported", "ok"] }, /^ok/, ["a id1 p1", "a"]],

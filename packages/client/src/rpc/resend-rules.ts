@@ -2,7 +2,7 @@
  * Decides how a write with a request ID continues after one of its attempts has failed (ADR 0037). A further attempt under the same
  * ID is always safe. The rules only ensure that no error is reported as a plain failure while another attempt may take effect.
  */
-import { grpcCodes, wireErrors } from "@etcd-ts/proto";
+import { auditRefusalText, grpcCodes, wireErrors } from "@etcd-ts/proto";
 import type { EtcdError } from "./etcd-error.ts";
 
 /**
@@ -37,9 +37,15 @@ const doubtfulStatuses: ReadonlySet<number> = new Set([
   grpcCodes.canceled,
 ]);
 
+/** Returns whether a member has refused a write for a reason of its own, so that another member may accept it. */
+function isRefusedLocally({ code, message }: EtcdError): boolean {
+  return code === "noLeader" || code === "replicaLoading" || message === auditRefusalText;
+}
+
 /** Returns whether a write that was sent, and failed with this error, may nevertheless take effect. */
-export function leavesDoubt({ code, grpc, message }: EtcdError): boolean {
-  if (code === "noLeader" || message.startsWith(wireErrors.writesPaused.text)) return false;
+export function leavesDoubt(error: EtcdError): boolean {
+  const { code, grpc, message } = error;
+  if (isRefusedLocally(error) || message.startsWith(wireErrors.writesPaused.text)) return false;
   // With `--compat 3.4`, a member reports its own timeout with the status Unknown.
   return doubtfulStatuses.has(grpc) || code === "deadlineExceeded";
 }
@@ -52,7 +58,7 @@ export function nextStep(attempt: FailedAttempt): NextStep {
   // This attempt was refused. If it was the only one, the refusal is true of the whole write.
   if (!wasInDoubt && !hasOpenAttempts) {
     if (error.code === "requestIdTooOld" || error.code === "requestIdUnsupported") return "restart";
-    return error.code === "noLeader" && hasUntriedMembers && !isOverdue ? "resend" : "fail";
+    return isRefusedLocally(error) && hasUntriedMembers && !isOverdue ? "resend" : "fail";
   }
 
   // Another member may still have the result, or a leader.

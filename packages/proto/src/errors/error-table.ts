@@ -201,3 +201,6 @@ export const wireErrors = {
 
 /** The name of an error in `wireErrors`. */
 export type EtcdErrorCode = keyof typeof wireErrors;
+
+/** The message with which a member refuses requests while its audit log fails. The status is `Unavailable`. */
+export const auditRefusalText = "etcdserver: request refused because this member cannot write its audit log";

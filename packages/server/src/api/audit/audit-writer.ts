@@ -5,7 +5,7 @@
  * If the destination fails, lines stay queued and are retried; beyond `queuedBytesMax` they are dropped and counted. Under the
  * `continue` policy, responses do not wait for such lines.
  */
-import { grpcCodes } from "@etcd-ts/proto";
+import { auditRefusalText, grpcCodes } from "@etcd-ts/proto";
 import { waitMs } from "../../lib/wait.ts";
 import type { Refusal } from "../../member/index.ts";
 import type { AuditSink, Clock, Counter, Logger, Metrics } from "../../ports/index.ts";
@@ -33,7 +33,7 @@ const slowRetryMs = 250;
 
 const notServed: Refusal = {
   code: grpcCodes.unavailable,
-  message: "etcdserver: request refused because this member cannot write its audit log",
+  message: auditRefusalText,
   retryAfterMs: 1_000,
 };
 /** The error for a request that was executed but could not be logged. Its code is not `unavailable`, because clients would retry that. */
