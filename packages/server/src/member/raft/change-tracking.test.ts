@@ -56,7 +56,7 @@ test("only an append of the current term that covers the leader's own removal fr
     "entries of an earlier term": commitOf({ term: 2 }),
     "an append to a learner": commitOf({ to: 3n }),
     "the follower's removal": commitOf({}, removalOf(2n)),
-    "an update of the leader": commitOf({}, changeEntry({ type: 2, nodeId: 1n, context: noBytes })),
+    "an update of the leader": commitOf({}, changeEntry({ type: 2, nodeId: 1n, context: Buffer.from("{}") })),
     "three voters": commitOf({}, removalOf(1n), [1n, 2n, 3n]),
     "a pair of other members": commitOf({}, removalOf(1n), [2n, 3n]),
   };

@@ -276,9 +276,11 @@ test("advanceTick() brings an election forward, and a candidate of a pair then a
 });
 
 test("a leader probes an unreachable follower, resumes after a snapshot's result, and transfers its leadership", () => {
-  const { replica, raftLog, sent, receive, complete } = leading();
+  const { replica, raftLog, sent, receive, complete } = leading({ voters: [1n, 2n, 3n] });
   const state = () => replica.status().progress.get(2n)?.state;
   replica.propose([noBytes]);
+  complete();
+  receive("appResp", { from: 3n, term: 2, index: 13 });
   complete();
   replica.reportUnreachable(2n);
   assert.equal(state(), "probe");
