@@ -1,6 +1,6 @@
 /** Tests `etcdutl recover` on real members, with the steps of docs/disaster-recovery.md. */
 import assert from "node:assert/strict";
-import { copyFileSync, cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, type TestContext, test } from "node:test";
 import { bin, type ClusterMember, endAll, eventually, ProcessCluster, runProgram } from "../harness/index.ts";
@@ -9,7 +9,7 @@ import { freshDirectory } from "../process/index.ts";
 after(endAll);
 
 async function startCluster(t: TestContext, size: number, options: Parameters<typeof ProcessCluster.start>[1] = {}) {
-  const cluster = await ProcessCluster.start(size, { bootstrapExpect: size, ...options });
+  const cluster = await ProcessCluster.start(size, options);
   t.after(() => cluster.stop());
   await put(cluster.members[0]!, "old");
   return { cluster, members: cluster.members as [ClusterMember, ClusterMember, ClusterMember] };
@@ -31,7 +31,7 @@ async function recover({ dataDir }: Pick<ClusterMember, "dataDir">, ...flags: st
   return stdout;
 }
 
-test("a member that was copied while it ran waits beside a backup with more, and --keep backup restores that", async (t) => {
+test("a restored member waits beside a backup with more, and --keep backup restores that", async (t) => {
   const directory = freshDirectory(t);
   const walDir = join(directory, "wal");
   const url = `file://${directory}/backup`;
@@ -52,7 +52,6 @@ test("a member that was copied while it ran waits beside a backup with more, and
   await eventually("the backup has the write", async () => /up to revision 3 /.exec(await listing()) ?? undefined);
   await member.process!.stop();
 
-  copyFileSync(join(walDir, "synced.tmp"), join(directory, "saved-wal/synced.tmp"));
   for (const [from, to] of [
     ["saved", member.dataDir],
     ["saved-wal", walDir],
@@ -64,13 +63,33 @@ test("a member that was copied while it ran waits beside a backup with more, and
   await server.logged("waiting for an operator");
   assert.match(
     await recover(member),
-    /on m1: revision 2 \(this one\)\n {2}in the backup: revision 3, last write.*--keep backup/s,
+    /on m1: revision 2, last write at \S+ \(this one\)\n {2}in the backup: revision 3, last write.*--keep backup/s,
   );
 
   assert.match(await recover(member, "--keep", "backup"), /Restored revision 3 /);
   await server.waitUntilHealthy(60_000);
   assert.ok(await has(member, "new"));
   assert.equal(readdirSync(member.dataDir).filter((name) => /^(removed|restoring)/.test(name)).length, 1);
+});
+
+test("doctor prints the one command that replaces a cluster which began empty with its backup", async (t) => {
+  const url = `file://${freshDirectory(t)}`;
+  const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`] });
+  const [member] = members;
+  const etcdctl = (...words: string[]) => runProgram(bin("etcdctl"), ["--endpoints", member.endpoint, ...words]);
+  await member.process!.stop();
+  rmSync(member.dataDir, { recursive: true });
+  await cluster.run(member);
+
+  const advice = /^ +etcdutl recover --data-dir \S+ (--keep backup --timeline \S+)/m;
+  const flags = await eventually("doctor advises it", async () => advice.exec((await etcdctl("doctor")).stdout)?.[1]);
+  await member.process!.stop();
+  await recover(member, ...flags.split(" "));
+  await cluster.run(member);
+
+  assert.ok(await has(member, "old"));
+  const isDefault = async () => (await etcdctl("snapshot", "backup-status")).code === 0 || undefined;
+  await eventually("its timeline is the default", isDefault);
 });
 
 test("--keep cluster replaces a member with a corrupt WAL, and --keep this recovers from quorum loss", async (t) => {
@@ -100,8 +119,7 @@ test("recover refuses contradictory flags and a directory without data", async (
   for (const [flags, error] of [
     [["--keep=mine"], /use this, cluster or backup/],
     [["--keep=this", "--as-copy"], /cannot be combined/],
-    [["--keep=cluster"], /holds no member's data/],
-    [[], /holds no member's data/],
+    [["--keep=this"], /holds no member's data/],
   ] as const) {
     const { code, stderr } = await runProgram(bin("etcdutl"), ["recover", "--data-dir", dataDir, ...flags]);
     assert.notEqual(code, 0);

@@ -36,6 +36,7 @@ export const chartChecks = {
     for (const tls of [true, false]) await release(`upgraded-${tls}`, (old) => upgradeInPlace(old, tls));
   }),
   "chart: two replicas and a witness": staged(({ release }) => release("pair", loseEither)),
+  "chart: the choice of the backup": staged(({ release, s3Url }) => release("kept", (kept) => keepBackup(kept, s3Url))),
 };
 
 function staged(scenario: (stage: Stage) => Promise<void>): (dir: string) => Promise<void> {
@@ -62,11 +63,7 @@ async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
   await release("variant", (variant) =>
     variant.helm(`${others},restore.url=s3://b/p,restore.extraArgs={--to-revision=5}`),
   );
-  const install = async (target: ChartRelease, values: string) => {
-    await target.setSecret("credentials", s3Environment);
-    await target.setSecret("backup-key", { key: "0123456789abcdef".repeat(4) });
-    await target.helm(`${values},backup.url=${s3Url},backup.credentialsSecret=credentials,backup.keySecret=backup-key`);
-  };
+  const install = (target: ChartRelease, values: string) => installWithBackup(target, { values, s3Url });
   const keys = await release("scaled", async (scaled) => {
     await install(scaled, "replicas=3");
     return scale(scaled);
@@ -87,6 +84,35 @@ async function scaleAndRestore({ release, s3Url }: Stage): Promise<void> {
     await restored.grow([0], 3);
     await restored.expectKeys(0, ["later"]);
   });
+}
+
+/** Checks the choice `backup` on pod 0 after the other pod has lost its volume. */
+async function keepBackup(release: ChartRelease, s3Url: string): Promise<void> {
+  const { pods } = release;
+  await installWithBackup(release, { values: "replicas=2", s3Url });
+  await release.grow([0, 1], 2);
+  await pods.etcdctl(0, "put", "later", "value");
+  await awaitBackup(release);
+  await pods.loseVolume(1);
+
+  writeFileSync(join(pods.volumeOf(0), "data/recover-quorum"), "backup\n");
+  await pods.pods.get(0)!.process.stop();
+  await pods.logged(0, "Restored revision");
+  await release.grow([1], 2);
+  await release.expectKeys(1, ["later"]);
+}
+
+async function installWithBackup(release: ChartRelease, { values, s3Url }: { values: string; s3Url: string }) {
+  await release.setSecret("credentials", s3Environment);
+  await release.setSecret("backup-key", { key: "0123456789abcdef".repeat(4) });
+  await release.helm(`${values},backup.url=${s3Url},backup.credentialsSecret=credentials,backup.keySecret=backup-key`);
+}
+
+async function awaitBackup({ pods }: ChartRelease): Promise<void> {
+  const { revision } = JSON.parse(await pods.etcdctl(0, "get", "none", "-w", "json")).header;
+  const isBackedUp = async () =>
+    (await pods.etcdctl(0, "snapshot", "backup-status")).includes(`newest restorable: revision ${revision} `);
+  await until("every write is backed up", async () => (await isBackedUp()) || undefined);
 }
 
 /** Scales the cluster up and down under writes, then to zero and back. Returns the written keys once they are backed up. */
@@ -118,10 +144,7 @@ async function scale(release: ChartRelease): Promise<string[]> {
   await release.grow([0, 1, 2], 3);
   assert.deepEqual(await release.memberIds(), ids);
   await release.expectKeys(0, written);
-  const { revision } = JSON.parse(await pods.etcdctl(0, "get", "none", "-w", "json")).header;
-  const isBackedUp = async () =>
-    (await pods.etcdctl(0, "snapshot", "backup-status")).includes(`newest restorable: revision ${revision} `);
-  await until("every write is backed up", async () => (await isBackedUp()) || undefined);
+  await awaitBackup(release);
   await expectHealthy(release);
   return written;
 }

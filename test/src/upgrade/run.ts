@@ -1,6 +1,6 @@
 /**
  * The upgrade suite: checks the working tree against every released commit. `--build-only` only fills the cache of releases.
- * Every check is part of `--sample`.
+ * Every check is part of `--sample`, except those of waiting members.
  */
 import { type Check, defineSuite, type Resources } from "../harness/index.ts";
 import { checkArchiveUpgrade } from "./archive-upgrade.ts";
@@ -19,6 +19,7 @@ import { checkNodeUpdate, installOtherNode } from "./node-update.ts";
 import { buildRelease, type Release, releasedCommits } from "./releases.ts";
 import { checkRollingUpgrade } from "./rolling-upgrade.ts";
 import { checkMetrics, checkRoutes } from "./served-surface.ts";
+import { checkFencedUpgrade, checkWaitingUpgrade } from "./waiting-directories.ts";
 
 type Commit = (typeof releasedCommits)[number]["commit"];
 
@@ -58,18 +59,24 @@ export const main = defineSuite({
 
   checks({ options, fixture }) {
     const releases = releasedCommits.map((one) => ({ commit: one.commit, build: fixture(() => buildRelease(one)) }));
+    const buildWaiting = fixture(() => buildRelease({ commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false }));
     if (options["build-only"]) {
       const builds = releases.map(({ commit, build }) => ({ name: `${commit} build`, run: build }));
       return [...builds, { name: "another Node release", run: installOtherNode }];
     }
 
+    const waiting = [
+      { name: "c80cd9f1 waiting members", run: async (on: Resources) => checkWaitingUpgrade(await buildWaiting(), on) },
+      { name: "c80cd9f1 fenced members", run: async (on: Resources) => checkFencedUpgrade(await buildWaiting(), on) },
+    ];
     const indexOf = (wanted: Commit) => releases.findIndex(({ commit }) => commit === wanted);
-    return releaseChecks.flatMap(({ since, until, ...check }) =>
+    const checks = releaseChecks.flatMap(({ since, until, ...check }) =>
       releases.slice(since && indexOf(since), until && indexOf(until) + 1).map(({ commit, build }) => ({
         ...check,
         name: `${commit} ${check.name}`,
         run: async (resources: Resources) => check.run(await build(), resources),
       })),
     );
+    return [...waiting.map((check) => ({ ...check, isInSample: false })), ...checks];
   },
 });

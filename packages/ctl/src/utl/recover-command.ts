@@ -14,7 +14,7 @@ export const recoverCommand: Command<UtlSession> = {
   long: `Without a choice, it lists the histories and what each choice loses, and changes nothing. No choice deletes a file.
 
   --keep this     Go on with this member's data. Unless a majority has the same history, it becomes the only member.
-  --keep cluster  Set this member's data aside, and join as a new member. It needs --join and a leader.
+  --keep cluster  Set this member's data aside, and join as a new member. The others must have a leader.
   --keep backup   Set this member's data aside, and restore the continuous backup. It becomes the only member.
   --as-copy       Make a copy of a data directory a separate cluster, at other URLs, and leave the original alone.
 

@@ -341,6 +341,7 @@ export interface MemberReport {
   security: Security | undefined;
   backupUrl: string;
   trust: Trust[];
+  lastWriteMs: number;
 }
 
 export function createMemberReport(init: Partial<MemberReport> = {}): MemberReport {
@@ -379,6 +380,7 @@ export function createMemberReport(init: Partial<MemberReport> = {}): MemberRepo
     security: init.security,
     backupUrl: init.backupUrl ?? "",
     trust: init.trust ?? [],
+    lastWriteMs: init.lastWriteMs ?? 0,
   };
 }
 
@@ -418,11 +420,13 @@ export function sizeMemberReport(message: MemberReport): number {
   { const v = message.security; if (v !== undefined) { const n = sizeSecurity(v); size += 2 + sizeOfVarint32(n) + n; } }
   { const v = message.backupUrl; if (v.length > 0) { const n = sizeOfUtf8(v); size += 2 + sizeOfVarint32(n) + n; } }
   for (const v of message.trust) { const n = sizeTrust(v); size += 2 + sizeOfVarint32(n) + n; }
+  { const v = message.lastWriteMs; if (v !== 0) { size += 2 + sizeOfVarint(v); } }
   return size;
 }
 
 export function writeMemberReport(message: MemberReport, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.lastWriteMs; if (v !== 0) { p = writeVarint(bytes, p, v); bytes[--p] = 2; bytes[--p] = 200; } }
   for (let i = message.trust.length - 1; i >= 0; i--) { const v = message.trust[i]!; const q = p; p = writeTrust(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 194; }
   { const v = message.backupUrl; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 138; } }
   { const v = message.security; if (v !== undefined) { const q = p; p = writeSecurity(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 2; bytes[--p] = 130; } }
@@ -495,6 +499,7 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
   let security: Security | undefined = base?.security;
   let backupUrl: string = base === undefined ? "" : base.backupUrl;
   const trust: Trust[] = base === undefined ? [] : base.trust;
+  let lastWriteMs: number = base === undefined ? 0 : base.lastWriteMs;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -532,10 +537,11 @@ export function readMemberReport(r: Reader, end: number, base?: MemberReport): M
       case 258: security = readSecurity(r, enter(r, end), security); leave(r); break;
       case 266: backupUrl = readString(r, end); break;
       case 322: trust.push(readTrust(r, enter(r, end))); leave(r); break;
+      case 328: lastWriteMs = readInt64(r, end); break;
       default: skipField(r, tag, { end, type: MemberReport });
     }
   }
-  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, trust, };
+  return { clusterId, memberId, startedMs, finishedMs, leaderId, isCurrent, commitIndex, appliedIndex, revision, links, alarms, settings, certificates, fsyncMs, space, backup, backupIntervalMs, problems, unchecked, witness, version, ownVersion, runId, generation, dataDir, walDir, compactRevision, rejoinObstacles, isReadOnly, backupKeyFile, targetVoters, security, backupUrl, trust, lastWriteMs, };
 }
 
 /** Codec of doctorpb.MemberReport. */
@@ -574,6 +580,7 @@ export const MemberReport: Codec<MemberReport> = defineMessage<MemberReport>("do
   { number: 32, protoName: "security", localName: "security", goName: "Security", type: "message", repeated: false, packed: false, presence: "implicit", message: () => Security },
   { number: 33, protoName: "backup_url", localName: "backupUrl", goName: "BackupUrl", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 40, protoName: "trust", localName: "trust", goName: "Trust", type: "message", repeated: true, packed: false, presence: "implicit", message: () => Trust },
+  { number: 41, protoName: "last_write_ms", localName: "lastWriteMs", goName: "LastWriteMs", type: "int64", repeated: false, packed: false, presence: "implicit", integer64: "saturating" },
 ], { create: createMemberReport, size: sizeMemberReport, write: writeMemberReport, read: readMemberReport });
 
 /** Message doctorpb.Security. */
@@ -1253,6 +1260,7 @@ export interface Choice {
   loses: string;
   condition: string;
   isSuggested: boolean;
+  isAlone: boolean;
 }
 
 export function createChoice(init: Partial<Choice> = {}): Choice {
@@ -1261,6 +1269,7 @@ export function createChoice(init: Partial<Choice> = {}): Choice {
     loses: init.loses ?? "",
     condition: init.condition ?? "",
     isSuggested: init.isSuggested ?? false,
+    isAlone: init.isAlone ?? false,
   };
 }
 
@@ -1270,11 +1279,13 @@ export function sizeChoice(message: Choice): number {
   { const v = message.loses; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.condition; if (v.length > 0) { const n = sizeOfUtf8(v); size += 1 + sizeOfVarint32(n) + n; } }
   { const v = message.isSuggested; if (v) { size += 1 + 1; } }
+  { const v = message.isAlone; if (v) { size += 1 + 1; } }
   return size;
 }
 
 export function writeChoice(message: Choice, bytes: Uint8Array, end: number): number {
   let p = end;
+  { const v = message.isAlone; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 40; } }
   { const v = message.isSuggested; if (v) { bytes[--p] = v ? 1 : 0; bytes[--p] = 32; } }
   { const v = message.condition; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 26; } }
   { const v = message.loses; if (v.length > 0) { const q = p; p = writeUtf8(v, bytes, p); p = writeVarint32(bytes, p, q - p); bytes[--p] = 18; } }
@@ -1287,6 +1298,7 @@ export function readChoice(r: Reader, end: number): Choice {
   let loses: string = "";
   let condition: string = "";
   let isSuggested: boolean = false;
+  let isAlone: boolean = false;
   while (r.pos < end) {
     const tag = readTag(r, end);
     switch (tag) {
@@ -1294,10 +1306,11 @@ export function readChoice(r: Reader, end: number): Choice {
       case 18: loses = readString(r, end); break;
       case 26: condition = readString(r, end); break;
       case 32: isSuggested = readBool(r, end); break;
+      case 40: isAlone = readBool(r, end); break;
       default: skipField(r, tag, { end, type: Choice });
     }
   }
-  return { keep, loses, condition, isSuggested, };
+  return { keep, loses, condition, isSuggested, isAlone, };
 }
 
 /** Codec of doctorpb.Choice. */
@@ -1306,4 +1319,5 @@ export const Choice: Codec<Choice> = defineMessage<Choice>("doctorpb.Choice", [
   { number: 2, protoName: "loses", localName: "loses", goName: "Loses", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 3, protoName: "condition", localName: "condition", goName: "Condition", type: "string", repeated: false, packed: false, presence: "implicit" },
   { number: 4, protoName: "is_suggested", localName: "isSuggested", goName: "IsSuggested", type: "bool", repeated: false, packed: false, presence: "implicit" },
+  { number: 5, protoName: "is_alone", localName: "isAlone", goName: "IsAlone", type: "bool", repeated: false, packed: false, presence: "implicit" },
 ], { create: createChoice, size: sizeChoice, write: writeChoice, read: readChoice });

@@ -5,11 +5,11 @@ import {
   createMember,
   type LocalPorts,
   type Member,
-  type MemberCallbacks,
   MemberCluster,
   type MemberOptions,
   type MemberPorts,
   memberPaths,
+  type RaftStart,
   startRaftMember,
 } from "../member/index.ts";
 import type { Extension } from "../state/apply/index.ts";
@@ -115,7 +115,7 @@ function withFeatures(ports: CreatingPorts): CreateMember<FullMember> {
 export async function startMember(
   ports: FullMemberPorts,
   options: MemberOptions,
-  callbacks: MemberCallbacks,
+  callbacks: RaftStart,
 ): Promise<FullMember> {
   const takeovers = await readTakeovers({ disk: ports.disk, memberDir: memberPaths(options).member });
   const create = withFeatures({ ...ports, takeovers });

@@ -72,6 +72,8 @@ export interface RecoveryTerms extends Pick<Generation, "id" | "loss"> {
   readonly hasNewAddress?: boolean;
   /** The change of the old witnesses that takes effect with the generation. */
   readonly oldWitness?: OldWitnessChange | undefined;
+  /** The witness that the recovery has fenced, if the cluster is to set a new one at its URL. */
+  readonly renewedWitness?: { readonly id: bigint; readonly url: string } | undefined;
 }
 
 /** The terms on which a member goes on after its data was reverted, so that it may have lost votes and entries (ADR 0036). */
@@ -114,6 +116,8 @@ export interface MemberOptions {
   readonly leaderPriority?: number;
   /** Whether the leader should promote this member, while it is a learner. */
   readonly wantsPromotion?: boolean;
+  /** Whether an operator has just chosen this member's history, so that it replaces any other in the backup. */
+  readonly isChosen?: boolean;
   /** The cluster's initial number of voters, if known. While there are fewer, a learner is promoted without replacing a voter. */
   readonly expectedVoters?: number | undefined;
   readonly autopilot?: AutopilotSettings;

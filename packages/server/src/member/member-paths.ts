@@ -16,6 +16,8 @@ export function memberPaths({ dataDir, walDir }: Pick<MemberOptions, "dataDir"> 
     restoring: `${dataDir}/restoring`,
     /** An operator's request for a quorum recovery in a running pod. */
     recoveryTrigger: `${dataDir}/recover-quorum`,
+    /** Makes an empty member without `--join` join a cluster, at the peer URLs in the file. */
+    joinRequest: `${dataDir}/JOIN`,
     /** The used `--once` tokens. They are outside `member`, so that they also cover a later member on the volume. */
     recoveryTokens: `${dataDir}/recovery-tokens`,
     /** The certificates of `--auto-tls`, and the remembered revocations. They outlast `member`, and a restore. */
@@ -46,6 +48,8 @@ export function pathsInMember(member: string) {
     incarnation: `${member}/incarnation.json`,
     /** Samples of the log's recent terms. */
     termSamples: `${member}/term-samples`,
+    /** The time of the last write that the member has applied. */
+    lastWrite: `${member}/last-write`,
     /** The reason why the member waits. */
     quarantine: `${member}/quarantine.json`,
     /** The operator's decision on a waiting member: one of these two empty files. */

@@ -22,10 +22,12 @@ export { detachFromCluster } from "../features/backup/index.ts";
 export { keyIdOfObject, MemoryObjectStore, type ObjectOperation } from "../features/backup/testing/index.ts";
 export { extensionKinds, startJournalMember } from "../features/index.ts";
 export {
+  type ChoicePorts,
   chooseHistory,
   Joining,
   type JoiningOptions,
   type Keep,
+  moveAside,
   PeerAuth,
   requestRejoin,
   requestReplacement,

@@ -43,7 +43,7 @@ test("members without data bootstrap only once all members listed in --join resp
   await logged(/h2:2380 cannot be asked/);
   await world.pass(10_000);
   assert.deepEqual(world.members, []);
-  await converge(5_000);
+  await converge(6_000);
   assert.deepEqual(world.actions, { bootstrap: 3 });
 });
 

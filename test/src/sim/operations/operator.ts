@@ -1,8 +1,9 @@
 /** The model's operator, who pastes the commands that `doctor` prints, and assumes that every unresponsive machine is lost. */
 import type { Diagnosis } from "@etcd-ts/server";
-import { recoverQuorum, rejoin } from "./etcdutl.ts";
+import { keepBackup, keepCluster, keepThis } from "./etcdutl.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
+import { runRecover } from "./recover-tool.ts";
 import type { Terminal } from "./terminal.ts";
 
 /** The diagnosis from one run of `doctor`, and the terminal that printed it. */
@@ -22,8 +23,7 @@ export async function followAdvice(
   { terminal, diagnosis, recoversOnce }: Consultation,
 ): Promise<void> {
   for (const { action, command, host } of diagnosis.findings.flatMap(({ advice }) => advice ?? [])) {
-    // `doctor` advises a dry run and then a recovery. This operator already runs the dry run as a real recovery, so it skips the
-    // `recoverQuorum` action.
+    // `doctor` advises to list the choices, and then a recovery. This operator chooses right after the list.
     if (readOnlyKinds.includes(action.kind) || action.kind === "recoverQuorum") continue;
 
     const [program, ...words] = command.replace(/\s+#.*/, "").split(" ");
@@ -34,10 +34,10 @@ export async function followAdvice(
     } else if (machine === undefined) {
       world.note(`cannot log in to run ${command}`);
     } else if (words[0] === "recover" && words.at(-1) === "cluster") {
-      await rejoin(world, machine);
+      await keepCluster(world, machine);
     } else if (words[0] === "recover") {
-      await recoverOn(world, machine);
-      if (recoversOnce) return;
+      const hasChosen = await takeFirstChoice(world, machine);
+      if (hasChosen && recoversOnce) return;
     } else {
       world.complain(`the model does not know this command: ${command}`);
     }
@@ -45,12 +45,21 @@ export async function followAdvice(
 }
 
 /**
- * Runs a quorum recovery on a machine, and starts the machine. Accepts data loss in one run out of five, and also if the recovery
- * is refused with the advice to accept the loss if the other member is lost too.
+ * Makes the first choice that `etcdutl recover` lists for a waiting server, unless it has a condition. On any other machine,
+ * it keeps that machine's data. Resolves with whether it has tried a choice.
  */
-export async function recoverOn(world: OperationsWorld, machine: Machine): Promise<void> {
-  const { plan } = await recoverQuorum(world, { machine, acceptsLoss: world.oneIn(5) });
-  if (plan?.refusal?.includes("if it is lost too")) await recoverQuorum(world, { machine, acceptsLoss: true });
+export async function takeFirstChoice(world: OperationsWorld, machine: Machine): Promise<boolean> {
+  const isWaiting = machine.process?.waiting?.directories !== undefined && !machine.volume.isHung;
+  const listing = isWaiting ? await world.finish(runRecover(world, { machine })).catch(() => "") : "--keep this\n";
+  const [, keep, condition] = /--keep (\w+)\n.*(\n +Only if)?/.exec(listing) ?? [];
+  if (keep === undefined || condition !== undefined) return false;
 
-  machine.start();
+  if (keep === "cluster") await keepCluster(world, machine);
+  else if (keep === "backup") await keepBackup(world, machine);
+  else {
+    // Accept the loss in one run out of five, and if the refusal advises that for the case that the other side is lost too.
+    const refusal = await keepThis(world, { machine, acceptsLoss: world.oneIn(5) });
+    if (refusal?.message.includes("if it is lost too")) await keepThis(world, { machine, acceptsLoss: true });
+  }
+  return true;
 }

@@ -4,13 +4,15 @@
  * failure).
  */
 import type { Diagnosis, Member } from "@etcd-ts/server";
-import { formatId, setDefaultTimeline } from "@etcd-ts/server/testing";
+import { setDefaultTimeline } from "@etcd-ts/server/testing";
 import { checkBackup, checkDoctor } from "./check-doctor.ts";
 import type { Machine } from "./machine.ts";
 import type { OperationsWorld } from "./operations-world.ts";
-import { followAdvice, recoverOn } from "./operator.ts";
+import { followAdvice, takeFirstChoice } from "./operator.ts";
+import { runRecover } from "./recover-tool.ts";
 import { witnessUrl } from "./shared-storage.ts";
 import { Terminal } from "./terminal.ts";
+import { dataDir } from "./volume.ts";
 
 /** Number of rounds in which the operator starts a recovery on every member for which `doctor` advises a dry run. */
 const hastyRounds = 10;
@@ -56,7 +58,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
 
   if (findings.includes("the member whose history you keep")) {
     excuses.count("manual choice between two sides");
-    return recoverOn(world, world.pick(machines));
+    return void (await takeFirstChoice(world, world.pick(machines)));
   }
 
   const leader = leaders.length > 0 ? world.pick(leaders) : undefined;
@@ -71,7 +73,7 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
 
   for (const machine of machines.filter(needsReplacement)) {
     excuses.count("manual replacement of a member without --join");
-    await replaceMember(world, { machine, leader });
+    await replaceMember(world, machine);
   }
 }
 
@@ -95,7 +97,7 @@ async function chooseSide(world: OperationsWorld, leader: Machine): Promise<void
   const losers = world.machines.filter(({ member }) => member && member.leaderId !== leader.member?.memberId);
 
   for (const machine of losers) machine.stop();
-  for (const machine of losers) await replaceMember(world, { machine, leader });
+  for (const machine of losers) await replaceMember(world, machine);
 }
 
 /** Runs `etcdutl snapshot set-default` for the leader's timeline. */
@@ -108,20 +110,17 @@ async function chooseTimeline({ storage, excuses }: OperationsWorld, leader: Mem
   await setDefaultTimeline(own, all);
 }
 
-/** Returns whether a member must be replaced manually: it has no `--join`, and has exited or is waiting for an operator. */
+/** Returns whether a member has exited without `--join`, because it was removed or has lost its data. */
 function needsReplacement({ flags, process, hasExited }: Machine): boolean {
-  return !flags().some((flag) => flag.startsWith("--join=")) && (hasExited || process?.waiting !== undefined);
+  return !flags().some((flag) => flag.startsWith("--join=")) && hasExited && process?.waiting === undefined;
 }
 
-/** Removes a machine's member from the cluster, and restarts the machine with an empty volume and `--join`. */
-async function replaceMember(
-  world: OperationsWorld,
-  { machine, leader }: Record<"machine" | "leader", Machine>,
-): Promise<void> {
-  world.note(`REPLACE ${machine.name}`);
-  const old = leader.member?.membership.members.find(({ name }) => name === machine.name);
-  if (old !== undefined) await new Terminal(world).etcdctlAt([leader], ["member", "remove", formatId(old.id)]);
+/** Stops a machine, gives its data up with `etcdutl recover --keep cluster`, and starts it with its usual flags. */
+async function replaceMember(world: OperationsWorld, machine: Machine): Promise<void> {
+  machine.stop();
+  await machine.volume.disk.mkdir(dataDir);
+  await world.finish(runRecover(world, { machine, keep: "cluster" }));
 
-  machine.flags = () => world.flagsFor(world.machines, { joins: true });
-  machine.replaceVolume();
+  world.ledger.release(machine.volume);
+  machine.start();
 }

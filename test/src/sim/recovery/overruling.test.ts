@@ -136,6 +136,7 @@ test("a member that was down while the others overruled the fence catches up, in
 
   // Let it find the fence first, and hear from the leader before it can apply the new witness.
   site.isolate(survivor, late);
+  await site.pass(1_000);
   late.start();
   await site.pass(5_000);
   late.volume.hang();

@@ -2,7 +2,6 @@
 import assert from "node:assert/strict";
 import { PutRequest, RangeRequest } from "@etcd-ts/proto";
 import {
-  chooseHistory,
   isFailure,
   type Keep,
   MemberCluster,
@@ -13,6 +12,7 @@ import {
 import { bugReportingLogger } from "../bugs.ts";
 import type { Machine } from "../operations/machine.ts";
 import { type Features, OperationsWorld } from "../operations/operations-world.ts";
+import { runRecover, toolPortsOf } from "../operations/recover-tool.ts";
 import { dataDir } from "../operations/volume.ts";
 
 const stepMs = 10;
@@ -64,37 +64,19 @@ export class RecoverySite {
   /** Stops a machine, and runs `etcdutl recover-quorum` on it. */
   recover(machine: Machine, options: Omit<RecoveryOptions, "dataDir"> = {}): Promise<RecoveryResult> {
     machine.stop();
-    return this.#request(machine, options);
+    const log = bugReportingLogger((text) => this.world.complain(text));
+    return this.finish(requestRecovery({ ...toolPortsOf(this.world, machine), log }, { ...options, dataDir }));
   }
 
-  /** Runs `etcdutl recover` with a choice on a machine whose server waits. It restores no backup. */
-  async choose(machine: Machine, keep: Keep): ReturnType<typeof chooseHistory> {
-    const ports = { disk: machine.volume.disk, clock: this.world.clock };
-    const next = await this.finish(chooseHistory(ports, { dataDir, keep }));
-    if (next.kind === "recover")
-      await this.#request(machine, { isImmediate: true, isDrill: keep === "copy", acceptsLoss: next.takesWitness });
-    return next;
+  /** Runs `etcdutl recover` on a machine that waits or is stopped, and resolves with its output. */
+  choose(machine: Machine, keep?: Keep): Promise<string> {
+    return this.finish(runRecover(this.world, { machine, keep }));
   }
 
   /** Makes the running member of a machine drop all Raft messages. It still responds to status requests. */
   dropMessages({ member }: Machine): void {
     assert.ok(member?.cluster instanceof MemberCluster);
     member.cluster.filterMessages({ admits: () => false, onGone() {} });
-  }
-
-  #request({ host, volume }: Machine, options: Omit<RecoveryOptions, "dataDir">): Promise<RecoveryResult> {
-    const { clock, random, storage } = this.world;
-
-    const ports = {
-      disk: volume.disk,
-      clock,
-      random,
-      log: bugReportingLogger((text) => this.world.complain(text)),
-      openBackend: (path: string) => volume.openBackend(path),
-      witness: { open: async () => storage.openWitness({ host, clock }) },
-      openArchive: async () => storage.openArchive({ host, clock }),
-    };
-    return this.finish(requestRecovery(ports, { ...options, dataDir }));
   }
 
   /** Starts a machine, and waits until it serves as the only member. */

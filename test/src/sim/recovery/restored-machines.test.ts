@@ -1,13 +1,14 @@
 /** Tests machines that return from their own backups, and waits that end once nothing is left to choose. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { standingOf } from "@etcd-ts/server/testing";
 import type { Machine } from "../operations/machine.ts";
 import { type CopyMethod, copyMachine } from "../operations/machine-backups.ts";
 import type { Features } from "../operations/operations-world.ts";
 import { Terminal } from "../operations/terminal.ts";
-import type { Volume } from "../operations/volume.ts";
+import { dataDir, Volume } from "../operations/volume.ts";
 import { RecoverySite } from "./recovery-site.ts";
-import { allWait, copyOn } from "./witness-site.ts";
+import { allWait, copyOn, grownRecovery, outdatedImage, pair } from "./witness-site.ts";
 
 /** Returns stopped machines with their restored disks. Only the last disk has the key `last`, and none has `lost`. */
 async function restoredSite(method: CopyMethod, features: Partial<Features> = {}) {
@@ -26,6 +27,21 @@ async function restoredSite(method: CopyMethod, features: Partial<Features> = {}
   site.stopAll();
   for (const [at, machine] of world.machines.entries()) machine.volume = images[at]!;
   return { site, machines: world.machines as [Machine, Machine, Machine], last };
+}
+
+/** Asserts that a machine's cluster soon uploads to the default timeline, and that a restore gives its last write. */
+async function awaitDefaultTimeline(site: RecoverySite, machine: Machine): Promise<void> {
+  const { archive } = site.world.storage;
+  await site.put(machine, "chosen");
+  await site.pass(20_000);
+
+  const all = await archive.timelines();
+  const defaults = all.filter((one) => standingOf(one, all) === "default").map(({ timeline }) => timeline.path);
+  assert.deepEqual(defaults, [machine.member!.backupStatus()!.timeline]);
+
+  const replay = await archive.restore();
+  assert.equal(replay.point.revision - machine.member!.store.currentRevision, 0);
+  replay.close();
 }
 
 for (const method of ["stopped", "walBeforeMark", "walBeforeStore"] as const) {
@@ -94,7 +110,7 @@ test("if one machine is lost for good, --keep this on one of the two others is e
   for (const machine of [first, second]) machine.start();
   await allWait(site, [first, second], "reverted");
 
-  assert.equal((await site.choose(first, "this")).kind, "decided");
+  assert.match(await site.choose(first, "this"), /goes on with this data/);
   await site.put(second, "later");
   assert.equal(second.member!.membership.voters.length, 3);
 });
@@ -124,6 +140,7 @@ test("restored machines wait if the backup has more, and doctor lists both histo
 
   await site.choose(machines[0], "this");
   await site.startAll();
+  await awaitDefaultTimeline(site, machines[0]);
 });
 
 test("--keep cluster sets no data aside before there is a leader to join", async () => {
@@ -202,4 +219,174 @@ test("a second cluster goes on once every member of the first has been emptied",
 
   second.replaceVolume();
   await site.startAll();
+});
+
+/** Returns stopped machines that were restored from snapshots of one instant. Only the backup has the key `lost`. */
+async function restoredAtOnce(size: number) {
+  const { site, leader } = await RecoverySite.start({ joins: false, size, hasBackup: true });
+  const { machines } = site.world;
+  const images = machines.map(({ volume }) => volume.copy());
+  await site.put(leader, "lost");
+  await site.pass(5_000);
+
+  site.stopAll();
+  for (const [at, machine] of machines.entries()) machine.volume = images[at]!;
+  return { site, machines: machines as [Machine, ...Machine[]] };
+}
+
+for (const size of [1, 3]) {
+  test(`${size} machines from one instant wait for a backup with more, which one command for each restores`, async () => {
+    const { site, machines } = await restoredAtOnce(size);
+    const [first, ...others] = machines;
+    for (const machine of machines) machine.start();
+    await allWait(site, machines, "reverted");
+    await site.pass(3_000);
+    assert.match(await site.choose(first), /^Choices:\n.* --keep backup$/m);
+
+    await site.choose(first, "backup");
+    for (const machine of others) await site.choose(machine, "cluster");
+    await site.startAll();
+    assert.ok(machines.every((machine) => site.has(machine, "lost")));
+    await awaitDefaultTimeline(site, first);
+  });
+}
+
+test("restored machines that start one by one elect no leader beside a backup with more, until --keep this", async () => {
+  const { site, machines } = await restoredAtOnce(3);
+  for (const machine of machines) {
+    machine.start();
+    await site.pass(10_000);
+  }
+  assert.equal(site.world.leaders.length, 0);
+
+  await site.choose(machines[1]!, "this");
+  await site.startAll();
+  await awaitDefaultTimeline(site, machines[0]);
+});
+
+test("a majority starts without a command if only one of its members is behind the backup", async () => {
+  const { site, leader, follower, second } = await RecoverySite.start({ joins: false, hasBackup: true });
+  follower.stop();
+  await site.put(leader, "new");
+  await site.pass(5_000);
+  site.stopAll();
+
+  follower.start();
+  await site.until(() => follower.process?.isListening === true);
+  second.start();
+  await site.put(follower, "later");
+});
+
+test("--keep this for the old members makes their history the default again after a recovery", async () => {
+  const { site, leader, survivor, majority, recovered } = await grownRecovery({ hasBackup: true });
+  await site.put(survivor, "given up");
+  await site.pass(10_000);
+  for (const machine of recovered) machine.stop();
+
+  for (const machine of majority) await site.choose(machine, "this");
+  await awaitDefaultTimeline(site, leader);
+});
+
+for (const isHeld of [false, true]) {
+  test(`a restored pair gets its witness back by itself, which was ${isHeld ? "held" : "free"} at the disaster`, async () => {
+    const { site, machines, last } = await restoredSite("stopped", pair);
+    const images = machines.map(({ volume }) => volume.copy());
+    if (isHeld) {
+      await site.startAll();
+      await site.pass(30_000);
+      last.stop();
+      await site.put(machines[0], "alone");
+      await site.pass(12_000);
+      site.stopAll();
+      for (const [at, machine] of machines.entries()) machine.volume = images[at]!;
+    }
+
+    await site.startAll();
+    await site.pass(30_000);
+    assert.equal((await site.finish(last.member!.witness.status())).state, "ready");
+
+    last.stop();
+    await site.put(machines[0], "later");
+    assert.ok(site.has(machines[0], "last"));
+  });
+}
+
+test("a restored member does not take over a witness token that another process keeps renewing", async () => {
+  const { site, leader: original } = await RecoverySite.start({ size: 1, hasWitness: true, joins: false });
+  const copy = copyOn(site, await outdatedImage(site, original));
+  copy.start();
+  await site.pass(60_000);
+
+  assert.equal(original.member!.witness.report().problem, "");
+  assert.match(copy.member!.witness.report().problem, /is a clone or a restored copy/);
+});
+
+test("--keep this on a reverted holder of the witness keeps both members and the witness", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  follower.stop();
+  await site.put(leader, "new");
+  leader.replaceVolume(await outdatedImage(site, leader));
+  follower.start();
+  await site.waits(leader, "reverted-holder");
+
+  await site.choose(leader, "this");
+  await site.startAll();
+  await site.pass(30_000);
+  assert.equal((await site.finish(leader.member!.witness.status())).state, "ready");
+  assert.ok(site.has(follower, "new"));
+});
+
+test("after --keep this on the survivor of a pair, the other joins without --join, and they have a witness again", async () => {
+  const { site, leader, follower } = await RecoverySite.start(pair);
+  for (const machine of [leader, follower]) machine.stop();
+  assert.match(await site.choose(follower), /^ {2}on m\d: revision \d+, last write at .* \(this one\)$/m);
+  await site.choose(follower, "this");
+  await site.startAlone(follower);
+
+  await site.choose(leader, "cluster");
+  await site.startAll();
+  await site.pass(15_000);
+  assert.equal((await site.finish(leader.member!.witness.status())).state, "ready");
+});
+
+test("--keep cluster on a new disk replaces a member that has no --join, even if it crashes while it joins", async () => {
+  const { site, follower } = await RecoverySite.start({ joins: false });
+  follower.stop();
+  follower.volume = new Volume(site.world.random);
+  await follower.volume.disk.mkdir(dataDir);
+  await site.choose(follower, "cluster");
+
+  follower.start();
+  await site.logged(/joining a cluster as a learner/);
+  follower.crash({ isPowerCut: true });
+  await site.startAll();
+  assert.ok(site.has(follower, "old"));
+});
+
+test("doctor gives the last write of each history, which a restart does not change, and the actions of release 1.2", async () => {
+  const { site, leader, follower: survivor, second } = await RecoverySite.start();
+  const { clock } = site.world;
+  survivor.stop();
+  await site.put(leader, "new");
+  const writtenMs = clock.wallMs();
+  await site.pass(30_000);
+
+  for (const machine of [leader, second]) machine.stop();
+  await site.recover(survivor);
+  await site.startAlone(survivor);
+  await site.put(survivor, "other");
+  const otherMs = clock.wallMs();
+  for (const machine of [leader, second]) machine.start();
+  await allWait(site, [leader, second], "generation");
+  await site.pass(3_000);
+
+  const { histories = [], findings } = await new Terminal(site.world).doctor();
+  const ageMs = histories.map(({ isServing, lastWriteMs }) => (isServing ? otherMs : writtenMs) - lastWriteMs);
+  assert.deepEqual(
+    ageMs.map((ms) => Math.abs(ms) < 1_000),
+    [true, true],
+  );
+
+  const kinds = findings.flatMap(({ alternatives = [] }) => alternatives.map(({ action }) => action.kind));
+  assert.deepEqual(kinds, ["keepData", "keepData"]);
 });

@@ -40,8 +40,8 @@ export function forcedCopy(site: RecoverySite, volume: Volume): Machine {
 }
 
 /** Returns a cluster with a witness, in which `survivor` is stopped and cut off from the `majority`. */
-export async function partitionedSites({ joins = false, size = 4 } = {}) {
-  const { site, leader, follower: survivor } = await RecoverySite.start({ hasWitness: true, size, joins });
+export async function partitionedSites({ joins = false, size = 4, hasBackup = false } = {}) {
+  const { site, leader, follower: survivor } = await RecoverySite.start({ hasWitness: true, size, joins, hasBackup });
   survivor.stop();
   site.isolate(survivor);
   return { site, leader, survivor, majority: site.world.machines.filter((one) => one !== survivor) };
@@ -101,8 +101,8 @@ export async function grow(
 }
 
 /** Returns the `recovered` cluster of three voters, cut off from an old `majority` that waits as `fenced`. */
-export async function grownRecovery() {
-  const { site, leader, survivor, majority } = await partitionedSites({ joins: true });
+export async function grownRecovery({ hasBackup = false } = {}) {
+  const { site, leader, survivor, majority } = await partitionedSites({ joins: true, hasBackup });
   await site.recover(survivor, { acceptsLoss: true });
   await site.startAlone(survivor);
   await allWait(site, majority);

@@ -1,8 +1,7 @@
 /** Offline operations on the files of a stopped member, for command line tools. */
 
-export { chooseInDirectory, rejoinDirectory } from "./choose-in-directory.ts";
 export { backUpDirectory, defragmentDirectory, type RestoredMember, restoreDirectory } from "./data-directory.ts";
 export { exportDirectory } from "./export-directory.ts";
 export { rebuildDirectory } from "./rebuild-directory.ts";
-export { cancelDirectoryRecovery, recoverDirectory } from "./recover-directory.ts";
+export { cancelDirectoryRecovery, chooseInDirectory, recoverDirectory, rejoinDirectory } from "./recover-directory.ts";
 export { restoreToJournal } from "./restore-to-journal.ts";

@@ -1,6 +1,12 @@
-/** Requests and withdraws a quorum recovery in a local data directory. */
+/** Implements `etcdutl recover`, `recover-quorum` and `rejoin` for a local data directory. */
 import { LmdbBackend, NodeClock, NodeDisk, NodeRandom, openArchive, openWitnessStore } from "../../adapters/index.ts";
-import { withdrawDecision } from "../../features/joining/index.ts";
+import {
+  type ChoiceOptions,
+  chooseHistory,
+  type Quarantine,
+  requestRejoin,
+  withdrawDecision,
+} from "../../features/joining/index.ts";
 import {
   type RecoveryOptions,
   type RecoveryResult,
@@ -11,12 +17,38 @@ import {
 import { isJournalDirectory } from "../../member/index.ts";
 import { silentLogger } from "../../ports/index.ts";
 import { whileStopped } from "./data-directory.ts";
+import { type BackupChoice, restoreInPlace } from "./restore-in-place.ts";
 
 /** The arguments of a recovery, and the time to wait for the member to stop; 0 waits forever. */
 export interface DirectoryRecovery extends Omit<RecoveryOptions, "dataDir"> {
   readonly timeoutMs: number;
   /** Receives the report of the data that the recovery may lose. It is called even if the recovery is then refused. */
   readonly onReport?: (lines: readonly string[]) => void;
+}
+
+/** The flags of `etcdutl recover`. */
+export type DirectoryChoice = Omit<ChoiceOptions, "dataDir"> & BackupChoice & Pick<DirectoryRecovery, "timeoutMs">;
+
+/** Lists the choices for a data directory, or carries one out. Rejects if that is refused, or if the member is running. */
+export async function chooseInDirectory(dataDir: string, choice: DirectoryChoice): Promise<void> {
+  const ports = requestPortsFor(dataDir);
+  if ((await ports.disk.stat(dataDir)) === undefined)
+    throw new Error(`${dataDir} does not exist: check --data-dir, or on a new disk create it for the member's user`);
+  await refuseJournal(dataDir);
+
+  await chooseHistory(
+    {
+      ...ports,
+      whileStopped: (use) => whileStopped(dataDir, choice.timeoutMs, use),
+      restoreBackup: () => restoreInPlace(ports, { ...choice, dataDir }),
+    },
+    { ...choice, dataDir },
+  );
+}
+
+/** Stores the decision of `etcdutl rejoin`, and returns the `Quarantine` record. The server may be stopped or waiting. */
+export function rejoinDirectory(dataDir: string, { keepsData }: { readonly keepsData: boolean }): Promise<Quarantine> {
+  return requestRejoin(new NodeDisk(), { dataDir, keepsData });
 }
 
 /**
@@ -50,13 +82,13 @@ export function cancelDirectoryRecovery(dataDir: string, timeoutMs: number): Pro
 }
 
 /** Rejects if a data directory is the cache of a journal. */
-export async function refuseJournal(dataDir: string): Promise<void> {
+async function refuseJournal(dataDir: string): Promise<void> {
   if (await isJournalDirectory(new NodeDisk(), { dataDir, walDir: undefined }))
     throw new Error(`${dataDir} belongs to a journal server, which has no quorum`);
 }
 
 /** Returns the real I/O interfaces for a recovery in a data directory. */
-export function requestPortsFor(dataDir: string): RequestPorts {
+function requestPortsFor(dataDir: string): RequestPorts {
   return {
     disk: new NodeDisk(),
     clock: new NodeClock(),

@@ -150,7 +150,7 @@ async function startWithAudit(parts: ServerParts, audit: Audit | undefined): Pro
   const clients = new ClientServer({ config, ports: clientPorts, member, peers: peers.client, ...apis });
   const accessWarnings = () => clients.access.warnings();
   member.doctor.addFacts(() => localFacts(config, { member, auditFailure: audit?.failure, accessWarnings }));
-  member.doctor.addFacts(() => ({ trust: tlsStatus.trust() }));
+  member.doctor.addFacts(() => ({ trust: tlsStatus.trust(), lastWriteMs: joining?.lastWriteMs ?? 0 }));
   const isReached = (id: bigint) => peers.reaches(id);
   const keeper = config.compat === "0.4" ? new MachineMonitor({ ...ports, member: v2Member, isReached }) : undefined;
   const stop = async (graceMs: number): Promise<void> => {

@@ -53,7 +53,10 @@ export class StatefulSetPod {
    * obsolete.
    */
   async prepare(onResized: () => void): Promise<ServerConfig> {
-    if ((await this.#trigger.consume()) === "cluster") await requestReplacement(this.#ports.disk, this.#config.dataDir);
+    const keep = await this.#trigger.consume();
+    if (keep === "cluster") await requestReplacement(this.#ports.disk, this.#config.dataDir);
+    if (keep === "backup") await this.#keepBackup();
+
     if (await this.#hasData()) {
       const size = await this.#size();
       return this.#joining(Math.max(size ?? fallbackSize, this.#pod.ordinal + 1));
@@ -124,6 +127,16 @@ export class StatefulSetPod {
       if (await this.#hasData()) return;
       if (now !== size) return onResized();
     }
+  }
+
+  /** Runs `etcdutl recover --keep backup`. If that fails, it has changed nothing, and the pod starts as usual. */
+  async #keepBackup(): Promise<void> {
+    const { dataDir, backup } = this.#config;
+    const key = backup?.keyFile === undefined ? [] : [`--backup-key-file=${backup.keyFile}`];
+
+    await runProgram(["etcdutl", "recover", `--data-dir=${dataDir}`, "--keep=backup", ...key]).catch((error: Error) =>
+      this.#ports.log.error("failed to restore the backup", { error: error.message }),
+    );
   }
 
   /** Restores the backup if all other pods are empty. Returns true if it did so, or if there is already a cluster to join. */

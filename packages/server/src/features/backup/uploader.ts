@@ -2,6 +2,7 @@
 
 import { assert, required } from "../../lib/assert.ts";
 import { commitNoOp } from "../../member/index.ts";
+import { addressHash, formatId } from "../../state/membership/index.ts";
 import {
   type ArchivePoint,
   alertTimelines,
@@ -355,6 +356,7 @@ export class Uploader {
       beat: (previous?.beat ?? 0) + 1,
       incarnation: this.#incarnation,
       uploader: options.uploader,
+      address: formatId(addressHash(member.options.advertisePeerUrls)),
       applied: writer.lastApplied(),
       complete: previous?.complete ?? { index: 0, timeMs: 0 },
       keyId: this.keyId,

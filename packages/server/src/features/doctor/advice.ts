@@ -20,9 +20,19 @@ export type Action =
   | { readonly kind: "saveSnapshot"; readonly file: string }
   /** Saves a snapshot of a data directory. A server that waits for an operator does not lock it, and may keep running. */
   | { readonly kind: "exportData"; readonly dataDir: string; readonly walDir: string; readonly file: string }
-  /** Makes one of the choices that a waiting server offers. */
-  | { readonly kind: "choose"; readonly dataDir: string; readonly keep: string; readonly loses: string }
+  /** The choices of `etcdutl recover`: `--keep cluster`, `--keep this` together with a majority, and `--as-copy`. */
+  | ({ readonly kind: "rejoin" | "keepData" | "makeCopy" } & Chosen)
+  /** `--keep this` as the only member, in spite of another history. `hasFence` says that it takes the witness from that. */
+  | ({ readonly kind: "overruleRecovery"; readonly walDir: string; readonly hasFence: boolean } & Chosen)
+  /** `--keep backup`, with any further `flags`. */
+  | ({ readonly kind: "restoreBackup"; readonly flags: readonly string[] } & Chosen)
   | ({ readonly kind: "archiveData" | "planRecovery" | "recoverQuorum" } & MemberFiles);
+
+/** The data directory for which a choice is made, and the writes that it gives up. */
+interface Chosen {
+  readonly dataDir: string;
+  readonly loses: string;
+}
 
 /** The directories of one member. `walDir` is empty without `--wal-dir`. */
 export interface MemberFiles {
@@ -127,8 +137,15 @@ function commandOf(action: Action, { access, endpoints }: Destination): string {
       return `tar -czf ${unusedName("last-data.tar.gz")} -- ${quoted([action.dataDir, action.walDir].filter(Boolean))}`;
     case "exportData":
       return `${quoted(etcdutlWords("export", action))} --snapshot ${unusedName(action.file)}`;
-    case "choose":
-      return recoverCommand(action.dataDir, action.keep);
+    case "rejoin":
+      return recoverCommand(action.dataDir, "cluster");
+    case "keepData":
+    case "overruleRecovery":
+      return recoverCommand(action.dataDir, "this");
+    case "makeCopy":
+      return recoverCommand(action.dataDir, "copy");
+    case "restoreBackup":
+      return `${recoverCommand(action.dataDir, "backup")} ${quoted(action.flags)}`.trimEnd();
     case "planRecovery":
       return quoted(etcdutlWords("recover", action));
     case "recoverQuorum":
@@ -162,7 +179,11 @@ function lossOf(action: Action): string {
       return "this member's data, but no committed write unless a disk was reverted or a quorum was recovered";
     case "recoverQuorum":
       return "every write that only the other members have";
-    case "choose":
+    case "rejoin":
+    case "keepData":
+    case "overruleRecovery":
+    case "makeCopy":
+    case "restoreBackup":
     case "reported":
       return action.loses;
     case "inspect":

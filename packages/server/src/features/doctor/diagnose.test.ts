@@ -250,8 +250,9 @@ function quarantinedAt(endpoint: string, { code, loses }: { code: string; loses:
 
 test("the advice for a waiting member saves its history first, and prints only the suggested choice as a command", () => {
   const histories = [{ hosts: ["m4"], revision: 7, isServing: false, lastWriteMs: 0 }];
-  const choices = ["cluster", "this"].map((keep) => ({ keep, loses: "writes", condition: "" }));
   const diagnosisOf = (code: string, command: string) => {
+    const isAlone = code === "diverged";
+    const choices = ["cluster", "this"].map((keep) => ({ keep, loses: "writes", condition: "", isAlone }));
     const directories = { dataDir: "/d", walDir: "" };
     const report = { code, reason: "r", command, loses: "", directories, comparison: { histories, choices } };
     const result = { endpoint: "m4:2379", error: "closed", waiting: waitingProblem(report) };
@@ -262,9 +263,9 @@ test("the advice for a waiting member saves its history first, and prints only t
     return [advice, alternatives].map((steps) => steps.map(({ action }) => action.kind).join());
   };
 
-  assert.deepEqual(kindsFor("fenced", " --keep cluster"), ["exportData,reported", "choose"]);
-  assert.deepEqual(kindsFor("diverged", ""), ["exportData,reported", "choose,choose"]);
-  assert.deepEqual(kindsFor("reverted", " --keep cluster"), ["reported", "choose"]);
+  assert.deepEqual(kindsFor("fenced", " --keep cluster"), ["exportData,reported", "keepData"]);
+  assert.deepEqual(kindsFor("diverged", ""), ["exportData,reported", "rejoin,overruleRecovery"]);
+  assert.deepEqual(kindsFor("reverted", " --keep cluster"), ["reported", "keepData"]);
   assert.deepEqual(
     diagnosisOf("fenced", "").histories?.map(({ hosts }) => hosts.join()),
     ["m4", "m1,m2,m3"],

@@ -1,6 +1,7 @@
 /** The doctor's checks of storage: alarms, space, fsync latency and the backup. */
 import { formatGoDuration } from "@etcd-ts/proto";
 import { formatId } from "../../state/membership/index.ts";
+import { timelineToRestore } from "../backup/archive/index.ts";
 import { inspect, runOn, type Step } from "./advice.ts";
 import { type ClusterView, endpointsOf } from "./cluster-view.ts";
 import { type Fault, nameOf, namesOf, type Reporting, reporting } from "./finding.ts";
@@ -101,13 +102,14 @@ export function* checkBackup(view: ClusterView): Iterable<Fault> {
   );
 
   const failing = backups.filter(({ error }) => error !== "");
+  const restorer = failing.find(({ error }) => timelineToRestore(error) !== undefined);
   for (const { member, url, error } of failing) {
     const message = `The backup fails on ${nameOf(member)}: ${error}`;
     yield {
       check: "backup",
       severity: isWorking ? "warning" : "critical",
       message,
-      steps: backupSteps(view, member, url),
+      steps: [...backupSteps(view, member, url), ...(member === restorer?.member ? restoreSteps(member, error) : [])],
     };
   }
 
@@ -133,6 +135,18 @@ function backupSteps(view: ClusterView, member: Reporting, url: string): Step[] 
     { ...inspect("snapshot backup-status"), endpoints },
     runOn(nameOf(member), ["etcdutl", "snapshot", "verify", backupUrl || url, ...key, ...timeline]),
   ];
+}
+
+/** Returns the step that replaces a cluster which has begun empty with the history in its backup. */
+function restoreSteps(member: Reporting, error: string): Step[] {
+  const { dataDir, backupKeyFile } = member.report;
+  const timeline = timelineToRestore(error);
+  if (timeline === undefined || !dataDir) return [];
+
+  const flags = ["--timeline", timeline, ...(backupKeyFile ? ["--backup-key-file", backupKeyFile] : [])];
+  const action = { kind: "restoreBackup", dataDir, flags, loses: "every write of this new cluster" } as const;
+  const condition = "this cluster is to replace the one in the backup, and all its members are stopped";
+  return [{ action, host: nameOf(member), condition }];
 }
 
 function reclaimSteps(view: ClusterView): Step[] {

@@ -5,8 +5,8 @@
  * choice, and only the one that the server itself suggests. Any other is an alternative, which is never a runnable line.
  */
 import type { doctorpb } from "@etcd-ts/proto";
-import type { History } from "../joining/index.ts";
-import type { Step } from "./advice.ts";
+import { causeOf, type History, mergeHistories } from "../joining/index.ts";
+import type { Action, Step } from "./advice.ts";
 import type { ClusterView } from "./cluster-view.ts";
 import type { Fault } from "./finding.ts";
 
@@ -31,13 +31,30 @@ export function waitingAdvice(
 
   const alternatives = choices
     .filter(({ isSuggested }) => !isSuggested)
-    .map(({ keep, loses, condition }): Step => {
-      return { action: { kind: "choose", dataDir, keep, loses }, host, ...(condition && { condition }) };
+    .flatMap((choice): Step[] => {
+      const action = actionOf(choice, quarantine);
+      return action === undefined ? [] : [{ action, host, ...(choice.condition && { condition: choice.condition }) }];
     });
   const chosen = choices.find(({ isSuggested }) => isSuggested);
   const conditions = [chosen?.loses && "you keep the history of the other members", chosen?.condition].filter(Boolean);
   const step = conditions.length === 0 ? suggested : { ...suggested, condition: conditions.join(", and ") };
   return { steps: [...saving, step], alternatives };
+}
+
+/** Returns the action that makes a choice; undefined for a choice of a later release. */
+function actionOf(
+  { keep, loses, isAlone }: doctorpb.Choice,
+  { code, dataDir, walDir }: doctorpb.Quarantine,
+): Action | undefined {
+  if (keep === "cluster") return { kind: "rejoin", dataDir, loses };
+  if (keep === "backup") return { kind: "restoreBackup", dataDir, loses, flags: [] };
+  if (keep === "copy") return { kind: "makeCopy", dataDir, loses };
+  if (keep !== "this") return undefined;
+
+  const hasFence = causeOf(code).hasLostWitness === true;
+  return isAlone
+    ? { kind: "overruleRecovery", dataDir, walDir, hasFence, loses }
+    : { kind: "keepData", dataDir, loses };
 }
 
 /** Returns each history once. Servers on different sides of a partition may have seen different parts of it. */
@@ -48,20 +65,15 @@ export function historiesIn({ members, results }: Pick<ClusterView, "members" | 
     const isSame = ({ hosts }: History) =>
       hosts.length + history.hosts.length === 0 || hosts.some((host) => history.hosts.includes(host));
     const at = merged.findIndex(isSame);
-    const known = merged[at] ?? history;
-
-    merged[at < 0 ? merged.length : at] = {
-      hosts: [...new Set([...known.hosts, ...history.hosts])].sort(),
-      revision: Math.max(known.revision, history.revision),
-      isServing: known.isServing || history.isServing,
-      lastWriteMs: Math.max(known.lastWriteMs, history.lastWriteMs),
-    };
+    merged[at < 0 ? merged.length : at] = mergeHistories(merged[at] ?? history, history);
   }
   if (merged.length === 0 || merged.some(({ isServing }) => isServing)) return merged;
 
   // A cluster that no waiting server can reach.
-  const current = members.filter(({ report }) => report?.isCurrent);
-  const hosts = current.map(({ name }) => name).sort();
-  const revision = Math.max(0, ...current.map(({ report }) => report?.revision ?? 0));
-  return current.length === 0 ? merged : [...merged, { hosts, revision, isServing: true, lastWriteMs: 0 }];
+  const serving = members.flatMap(({ name, report }): History[] =>
+    report?.isCurrent
+      ? [{ hosts: [name], revision: report.revision, isServing: true, lastWriteMs: report.lastWriteMs }]
+      : [],
+  );
+  return serving.length === 0 ? merged : [...merged, serving.reduce(mergeHistories)];
 }

@@ -32,8 +32,8 @@ export function quarantineOf(value: unknown): doctorpb.Quarantine | undefined {
 
   const { code, command, directories, comparison } = report;
   const histories = comparison?.histories.map((history) => ({ ...history, hosts: [...history.hosts] })) ?? [];
-  const choices = (comparison?.choices ?? []).map(({ keep, loses, condition }) => {
-    return { keep, loses, condition, isSuggested: command === recoverCommand(directories.dataDir, keep) };
+  const choices = (comparison?.choices ?? []).map((choice) => {
+    return { ...choice, isSuggested: command === recoverCommand(directories.dataDir, choice.keep) };
   });
   return { code, ...directories, histories, choices };
 }

@@ -50,6 +50,12 @@ export class Callers {
     return waitMs(this.#clock, Math.max(0, this.#openedMs + listenMs - this.#clock.nowMs()));
   }
 
+  /** Returns a URL of each recent caller that belongs to none of these clusters. */
+  urlsOutside(clusterIds: readonly string[]): string[] {
+    const foreign = this.recent.filter(({ clusterId }) => !clusterIds.includes(clusterId));
+    return foreign.flatMap(({ peerUrls }) => peerUrls.slice(0, 1));
+  }
+
   /** Records the sender of a stream request. Malformed headers are ignored. */
   heard(headers: LinkHeaders): void {
     const clusterId = decodeId(headers["x-etcd-cluster-id"]);

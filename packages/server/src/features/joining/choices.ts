@@ -26,7 +26,7 @@ export interface History {
   readonly revision: number;
   /** Whether a leader serves it. */
   readonly isServing: boolean;
-  /** The time of the last write in Unix milliseconds. Only the backup records it, so it is 0 for members. */
+  /** The time of the last write in Unix milliseconds. It is 0 if that is unknown, as for a member of release 1.2. */
   readonly lastWriteMs: number;
 }
 
@@ -50,6 +50,20 @@ export function describeHistory({ hosts, revision, isServing, lastWriteMs }: His
   const place = hosts.length === 0 ? "in the backup" : `on ${hosts.join(", ")}`;
   const time = lastWriteMs > 0 && `last write at ${new Date(lastWriteMs).toISOString()}`;
   return `${place}: ${[`revision ${revision}`, time, isServing && "serving"].filter(Boolean).join(", ")}`;
+}
+
+/** Returns the history of which two places each have all or a prefix. */
+export function mergeHistories(left: History, right: History): History {
+  const revision = Math.max(left.revision, right.revision);
+
+  // A member that catches up applies a write later than it was made.
+  const times = [left, right].flatMap((one) => (one.revision === revision && one.lastWriteMs) || []);
+  return {
+    hosts: [...new Set([...left.hosts, ...right.hosts])].sort(),
+    revision,
+    isServing: left.isServing || right.isServing,
+    lastWriteMs: times.length === 0 ? 0 : Math.min(...times),
+  };
 }
 
 /** Validates a comparison from JSON, and leaves out malformed items. Returns undefined if there is none. */

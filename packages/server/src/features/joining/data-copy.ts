@@ -24,6 +24,8 @@ export interface DataCopy {
   readonly term: number;
   /** The revision of the store. After a crash, the WAL may have a few more writes. */
   readonly revision: number;
+  /** When the member applied its last write, in Unix milliseconds; 0 if that is unknown. */
+  readonly lastWriteMs: number;
   readonly log: LogSummary;
   readonly samples: readonly EntrySample[];
   readonly members: readonly ListedMember[];
@@ -63,7 +65,8 @@ export function decodeCopy(value: unknown): DataCopy | undefined {
 
   const log = parseLogSummary(logText);
   const identity = { memberId, clusterId, generation, isChosen: fields["isChosen"] === true };
-  return log && { ...identity, term, revision, log, samples: parseSamples(samples), members };
+  const lastWriteMs = isCount(fields["lastWriteMs"]) ? fields["lastWriteMs"] : 0;
+  return log && { ...identity, term, revision, lastWriteMs, log, samples: parseSamples(samples), members };
 }
 
 function isListedMember(value: unknown): value is ListedMember {

@@ -13,7 +13,13 @@ const three = ["1", "2", "3"].map((id) => listed(id));
 /** Returns a copy. `log` lists `term:index` of its end, its commit and its term starts. */
 function copy(memberId: string, log: string, more: Partial<DataCopy> = {}): DataCopy {
   const summary = parseLogSummary(log)!;
-  const base = { clusterId: "c", generation: "", term: summary.end.term, revision: summary.commit.index };
+  const base = {
+    clusterId: "c",
+    generation: "",
+    term: summary.end.term,
+    revision: summary.commit.index,
+    lastWriteMs: 0,
+  };
   return { ...base, memberId, log: summary, samples: [], members: three, isChosen: false, ...more };
 }
 
@@ -27,9 +33,9 @@ const third = peer(copy("3", "3:30,3:29,3:21,2:5", { term: 7 }));
 const leader = { ...third, status: { ...third.status!, isLeader: true } };
 
 function decide(more: Partial<WaitEvidence>) {
-  const self = { name: "m1", peerUrls: [urlOf("1")] };
+  const self = { name: "m1", peerUrls: [urlOf("1")], hasJoinToken: false };
   const base = { quarantine: revertedQuarantine("old"), self, own: copy("1", "2:10,2:10,2:5"), backup: undefined };
-  return decideWait({ ...base, responses: [second, third], join: "noLeader", ...more });
+  return decideWait({ ...base, responses: [second, third], listed: [], witnessTerm: 0, ...more });
 }
 
 function waitOf(more: Partial<WaitEvidence>) {
@@ -53,7 +59,11 @@ const doubts: [string, Partial<WaitEvidence>, RegExp][] = [
   ["the longest log lacks a committed entry", { own: copy("1", "4:11,2:10,2:5") }, /different histories/],
   ["a peer was recovered", { responses: [second, peer(copy("3", "2:20,2:20", { generation: "g" }))] }, /different/],
   ["it was removed", { responses: [second, withMembers(three.slice(1))] }, /no longer lists/],
-  ["it has moved", { self: { name: "m1", peerUrls: ["http://new:2380"] } }, /not at its member's address/],
+  [
+    "it has moved",
+    { self: { name: "m1", peerUrls: ["http://new:2380"], hasJoinToken: false } },
+    /not at its member's address/,
+  ],
   ["it would elect itself", { own: copy("1", "2:10,2:10,2:5", { members: [listed("1")] }) }, /has grown/],
   ["a learner is ahead", { responses: [second, withMembers([...three.slice(0, 2), listed("3", false)])] }, /learner/],
   ["the backup is ahead", { backup: { index: 31, revision: 31, timeMs: 1 } }, /backup has later/],
@@ -78,20 +88,39 @@ test("joining is suggested and carried out only with a leader, and loses nothing
   const quarantine: Quarantine = { ...revertedQuarantine("old"), decision: "rejoin" };
   assert.equal(waitOf({ responses: [third] }).suggested, undefined);
   assert.match(waitOf({ quarantine }).reason, /once --join leads to a leader/);
-  assert.equal(decide({ quarantine, join: "leader" }).kind, "join");
+  assert.equal(decide({ quarantine, listed: [leader] }).kind, "join");
 
-  const lossWith = (response: StatusResponse) => waitOf({ responses: [response], join: "leader" }).choices[0]!.loses;
+  const lossWith = (response: StatusResponse) =>
+    waitOf({ responses: [response], listed: [response] }).choices[0]!.loses;
   assert.equal(lossWith(leader), "");
   assert.notEqual(lossWith(peer(copy("3", "3:9,3:9,3:9"), { isLeader: true })), "");
 });
 
+test("a member resumes above a term that it may have won with the witness alone", () => {
+  const decision = decide({ witnessTerm: 11 });
+  assert.equal(decision.kind === "serve" && decision.resumption?.term, 12);
+});
+
+test("without --join, a member joins the leader among its peers, unless it is a copy or lacks the join token", () => {
+  const chosen = { quarantine: { ...revertedQuarantine("old"), decision: "rejoin" }, listed: undefined } as const;
+  const decision = decide({ ...chosen, responses: [leader] });
+  assert.deepEqual(decision.kind === "join" && decision.urls, ["3", "1", "2"].map(urlOf));
+
+  const self = { name: "m1", peerUrls: ["http://new:2380"], hasJoinToken: false };
+  assert.match(waitOf({ ...chosen, responses: [leader], self }).reason, /restarted with --join/);
+  const guarded = { ...leader, status: { ...leader.status, needsJoinToken: true } };
+  assert.match(waitOf({ ...chosen, responses: [guarded] }).reason, /--join-token-file/);
+});
+
 test("keeping the data restarts a majority, and recovers a minority", () => {
   const quarantine: Quarantine = { code: "fenced", reason: "", loses: "writes", mayKeepData: true };
-  const keeping = (responses: StatusResponse[]) => waitOf({ quarantine, responses }).choices[1]!;
+  const keeping = (responses: StatusResponse[]) =>
+    waitOf({ quarantine, responses }).choices.find(({ keep }) => keep === "this")!;
 
   assert.equal(keeping([second]).isAlone, false);
   assert.equal(keeping([]).isAlone, true);
-  assert.match(waitOf({ quarantine: { ...quarantine, code: "reverted-holder" } }).choices[1]!.condition, /it has more/);
+  const diverged = waitOf({ quarantine: { ...quarantine, code: "diverged" } });
+  assert.match(diverged.choices.find(({ keep }) => keep === "this")!.condition, /it has more/);
   assert.match(keeping([peer(copy("3", "3:9,3:9", { generation: "g" }), { isLeader: true })]).condition, /m3.*stopped/);
 });
 

@@ -10,34 +10,28 @@
  */
 import { assert } from "../../lib/assert.ts";
 import type { Resumption } from "../../member/index.ts";
-import type { Choice, Comparison, History, Keep } from "./choices.ts";
+import type { BackupEnd } from "../recovery/index.ts";
+import { hasMoved } from "./addresses.ts";
+import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
 import { areCompatible, type DataCopy, longestOf } from "./data-copy.ts";
 import { findConflict, isBehind } from "./log-summary.ts";
-import { hasMoved } from "./move-check.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { causeOf, copyQuarantine, type Quarantine } from "./wait-causes.ts";
-
-/** The newest point of the backup's timeline that the waiting member has last written or followed. */
-export interface BackupEnd {
-  readonly index: number;
-  readonly revision: number;
-  readonly timeMs: number;
-  /** Another timeline that ends later. */
-  readonly laterTimeline?: string | undefined;
-}
 
 /** All that a waiting server knows. */
 export interface WaitEvidence {
   readonly quarantine: Quarantine;
-  readonly self: { readonly name: string; readonly peerUrls: readonly string[] };
+  readonly self: { readonly name: string; readonly peerUrls: readonly string[]; readonly hasJoinToken: boolean };
   /** The data in the directory; undefined if it cannot be read. */
   readonly own: DataCopy | undefined;
   /** The responses of all other servers that may have a copy. */
   readonly responses: readonly StatusResponse[];
-  /** Whether the server has `--join`, and whether that leads to a leader. */
-  readonly join: "none" | "noLeader" | "leader";
+  /** Those among them that `--join` has led to; undefined without that flag. */
+  readonly listed: readonly StatusResponse[] | undefined;
+  /** The term in the witness's record, which the member may have won alone; 0 if that is unknown. */
+  readonly witnessTerm: number;
   /** The end of the backup; undefined if there is none, or it cannot be read. */
-  readonly backup: BackupEnd | undefined;
+  readonly backup: Omit<BackupEnd, "othersEndMs"> | undefined;
 }
 
 /** The server must go on waiting. `suggested` is the choice to advise, if one is evident. */
@@ -52,12 +46,12 @@ export interface Wait extends Comparison {
 /** The next step of a server with a quarantined data directory. */
 export type WaitDecision =
   | { readonly kind: "serve"; readonly reason: string; readonly resumption?: Resumption | undefined }
-  | { readonly kind: "join"; readonly reason: string }
+  | { readonly kind: "join"; readonly reason: string; readonly urls: readonly string[] }
   | Wait;
 
 /** Returns the next step of a waiting server. */
 export function decideWait(evidence: WaitEvidence): WaitDecision {
-  const { quarantine, join, own } = evidence;
+  const { quarantine, listed, own } = evidence;
   const { code, decision } = quarantine;
 
   if (decision === "keepData") {
@@ -66,9 +60,14 @@ export function decideWait(evidence: WaitEvidence): WaitDecision {
   }
 
   if (decision === "rejoin") {
-    if (code === "removed" && join !== "none") return { kind: "join", reason: quarantine.reason };
-    if (join === "leader") return { kind: "join", reason: "an operator has chosen the cluster's data" };
-    return wait(evidence, `it joins as a new member once ${joinCondition(evidence)}`);
+    if (code === "removed" && listed !== undefined) return { kind: "join", reason: quarantine.reason, urls: [] };
+    const condition = joinCondition(evidence);
+    if (condition !== "") return wait(evidence, `it joins as a new member once ${condition}`);
+
+    const leader = leaderToJoin(evidence);
+    const others = leader?.status?.copy?.members.flatMap(({ peerUrls }) => peerUrls.slice(0, 1)) ?? [];
+    const urls = [...new Set([...(leader ? [leader.url] : []), ...others])];
+    return { kind: "join", reason: "an operator has chosen the cluster's data", urls };
   }
 
   if (own === undefined) return wait(evidence, code === "removed" ? undefined : "its data cannot be read");
@@ -89,9 +88,9 @@ export function decideWait(evidence: WaitEvidence): WaitDecision {
 }
 
 /** Returns whether the decision on a quarantine depends on more than the quarantine itself. */
-export function needsEvidence(quarantine: Quarantine, { canJoin }: { readonly canJoin: boolean }): boolean {
+export function needsEvidence(quarantine: Quarantine, { hasJoin }: { readonly hasJoin: boolean }): boolean {
   if (quarantine.decision === "keepData") return mayHaveForgotten(quarantine);
-  return !(quarantine.decision === "rejoin" && quarantine.code === "removed" && canJoin);
+  return !(quarantine.decision === "rejoin" && quarantine.code === "removed" && hasJoin);
 }
 
 /** Returns the URLs of all members that have had the history which caused the quarantine, with those that show now. */
@@ -103,7 +102,7 @@ export function rivalUrlsIn({ quarantine, self, own, responses }: WaitEvidence):
 
 /** Returns whether a later run of the same member may have voted, or acknowledged entries. */
 function mayHaveForgotten({ code }: Quarantine): boolean {
-  return code === "reverted" || code === "copy" || code === "replaced";
+  return code === "reverted" || code === "reverted-holder" || code === "copy" || code === "replaced";
 }
 
 /** Returns why a reverted member may not go on by itself; undefined if every write that still exists is within reach. */
@@ -138,11 +137,11 @@ function doubtAboutResuming(own: DataCopy, evidence: WaitEvidence): string | und
 }
 
 /** Returns the term and the log that make up for the votes and entries that a member may have lost. */
-function resumptionOf(own: DataCopy, { responses }: WaitEvidence): Resumption {
+function resumptionOf(own: DataCopy, { responses, witnessTerm }: WaitEvidence): Resumption {
   const others = copiesIn(responses).filter((copy) => areCompatible(own, copy));
   const longest = longestOf(own, others);
 
-  const term = Math.max(own.term, ...others.map((copy) => copy.term)) + 1;
+  const term = Math.max(own.term, witnessTerm, ...others.map((copy) => copy.term)) + 1;
   assert(term > longest.log.end.term, "a member resumes in a term that no log has");
   return { term, end: longest === own ? { index: 0, term: 0 } : longest.log.end };
 }
@@ -174,12 +173,13 @@ function isRival(copy: DataCopy, { own, quarantine }: { own: DataCopy; quarantin
 }
 
 function wait(evidence: WaitEvidence, detail?: string): Wait {
-  const { quarantine, join, responses } = evidence;
-  const choices = choicesOf(evidence);
-
-  // A copy always finds its original's leader, but is meant to join it only if its own flags say so.
+  const { quarantine, responses } = evidence;
   const seesLeader = responses.some(({ status }) => status?.isLeader) && !isElsewhere(evidence);
-  const isEvident = join === "leader" || seesLeader || quarantine.code === "removed";
+  const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || quarantine.code === "removed";
+
+  // The first choice is the one to advise: joining a leader, or else whatever can succeed now and keeps the most.
+  const rank = ({ keep, condition }: Choice) => (isEvident && keep === "cluster" ? -1 : Number(condition !== ""));
+  const choices = choicesOf(evidence).sort((left, right) => rank(left) - rank(right));
 
   const reason = detail === undefined ? quarantine.reason : `${quarantine.reason}; ${detail}`;
   const suggested = isEvident ? "cluster" : undefined;
@@ -196,11 +196,11 @@ function choicesOf(evidence: WaitEvidence): Choice[] {
   };
   if (own === undefined || causeOf(quarantine.code).keptBy === "never") return [cluster];
 
-  const choices: Choice[] = [cluster, keepingThis(own, evidence)];
+  const choices: Choice[] = [keepingThis(own, evidence), cluster];
   const hasLeader = responses.some(({ status }) => status?.isLeader);
   if (!hasLeader && backup !== undefined && backup.index > longestOwn(own, responses).log.end.index) {
     const loses = "any write that the members have and the backup lacks";
-    choices.push({ keep: "backup", loses, condition: "", isAlone: true });
+    choices.unshift({ keep: "backup", loses, condition: "", isAlone: true });
   }
   if (isElsewhere(evidence)) choices.push({ keep: "copy", loses: "", condition: "", isAlone: true });
   return choices;
@@ -247,8 +247,22 @@ function obstacleToKeeping(
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
 }
 
-function joinCondition({ join }: WaitEvidence): string {
-  return { none: "it is restarted with --join", noLeader: "--join leads to a leader", leader: "" }[join];
+/** A copy at another address always finds its original's leader, but is meant to join it only if `--join` says so. */
+function leaderToJoin(evidence: WaitEvidence): StatusResponse | undefined {
+  const responses = evidence.listed ?? (isElsewhere(evidence) ? [] : evidence.responses);
+  return responses.find(({ status }) => status?.isLeader);
+}
+
+/** Returns what must change before the member can join; empty if nothing must. */
+function joinCondition(evidence: WaitEvidence): string {
+  const { listed, self } = evidence;
+  const leader = leaderToJoin(evidence)?.status;
+  if (leader?.needsJoinToken === true && !self.hasJoinToken)
+    return "all members have the same --join-token-file, or peer mTLS";
+  if (leader !== undefined) return "";
+
+  if (listed !== undefined) return "--join leads to a leader";
+  return isElsewhere(evidence) ? "it is restarted with --join" : "the other members have a leader";
 }
 
 /** Groups the copies by their histories. The backup is listed if it has more than the members with this history. */
@@ -264,19 +278,17 @@ function historiesOf({ self, own, responses, backup }: WaitEvidence): History[] 
     else group.push(holder);
   }
 
-  const histories = groups.map((group) => ({
-    hosts: [...new Set(group.map(({ name }) => name))].sort(),
-    revision: Math.max(...group.map(({ copy }) => copy.revision)),
-    isServing: group.some(({ isLeader }) => isLeader),
-    lastWriteMs: 0,
-  }));
+  const historyOf = ({ copy: { revision, lastWriteMs }, name, isLeader }: (typeof groups)[number][number]): History => {
+    return { hosts: [name], revision, isServing: isLeader, lastWriteMs };
+  };
+  const histories = groups.map((group) => group.map(historyOf).reduce(mergeHistories));
   if (backup === undefined || histories.some(({ revision }) => revision >= backup.revision)) return histories;
   return [...histories, { hosts: [], revision: backup.revision, isServing: false, lastWriteMs: backup.timeMs }];
 }
 
 /** Returns whether the server runs at another address than the member whose data it has. */
 function isElsewhere({ own, self }: WaitEvidence): boolean {
-  return own !== undefined && recordedUrls(own, own).length > 0 && hasMoved(recordedUrls(own, own), self.peerUrls);
+  return own !== undefined && hasMoved(recordedUrls(own, own), self.peerUrls);
 }
 
 /** Returns whether the data is that of a single member at a new address, where it is a cluster of its own. */

@@ -1,15 +1,24 @@
 /** Builds the `DataCopy` of a running member, and of a data directory whose member is stopped. */
 import { EntryType } from "@etcd-ts/raft";
-import { entriesAfter, generationsOf, type Member, type OwnHistory } from "../../member/index.ts";
+import { entriesAfter, generationsOf, type Member, type MemberOptions, type OwnHistory } from "../../member/index.ts";
+import type { Disk } from "../../ports/index.ts";
 import { decodeCommittedChange } from "../../state/apply/index.ts";
 import { formatId, formatLineage, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { Survivor } from "../recovery/index.ts";
 import type { DataCopy, ListedMember } from "./data-copy.ts";
 import { parseSamples, samplesMax, samplesUpTo } from "./entry-samples.ts";
+import { readLastWrite } from "./last-write.ts";
 import { positionAt, termStartsUpTo } from "./log-summary.ts";
+import { readTermSamples } from "./term-samples.ts";
+
+/** What a member has noted about its log in files of its own: the text of the term samples, and the time of the last write. */
+export interface StoredNotes {
+  readonly samples: string;
+  readonly lastWriteMs: number;
+}
 
 /** The facts about a running member that the member itself does not keep. */
-export interface RunningLog extends Pick<DataCopy, "log" | "samples" | "isChosen"> {
+export interface RunningLog extends Pick<DataCopy, "log" | "samples" | "isChosen" | "lastWriteMs"> {
   readonly raftLog: OwnHistory["raftLog"];
 }
 
@@ -35,8 +44,13 @@ export function copyOfMember(member: Member, { raftLog, ...facts }: RunningLog):
   };
 }
 
-/** Returns the copy in a stopped member's data directory. `storedSamples` is the result of `readTermSamples`. */
-export function copyOfSurvivor(survivor: Survivor, storedSamples: string): DataCopy {
+/** Reads the notes in a data directory. Missing ones are empty. */
+export async function readStoredNotes(disk: Disk, options: MemberOptions): Promise<StoredNotes> {
+  return { samples: await readTermSamples(disk, options), lastWriteMs: await readLastWrite(disk, options.dataDir) };
+}
+
+/** Returns the copy in a stopped member's data directory. */
+export function copyOfSurvivor(survivor: Survivor, notes: StoredNotes): DataCopy {
   const { raftLog } = survivor.history;
   const end = { index: survivor.index, term: survivor.term };
 
@@ -47,7 +61,7 @@ export function copyOfSurvivor(survivor: Survivor, storedSamples: string): DataC
     ? Math.max(raftLog.initialState().hardState.commit, raftLog.firstIndex() - 1)
     : loggedCommit;
   const commit = isStoreAhead ? end : positionAt(raftLog, trusted);
-  const compacted = parseSamples(storedSamples).filter(({ index }) => index < raftLog.firstIndex());
+  const compacted = parseSamples(notes.samples).filter(({ index }) => index < raftLog.firstIndex());
 
   return {
     memberId: formatId(survivor.memberId),
@@ -55,6 +69,7 @@ export function copyOfSurvivor(survivor: Survivor, storedSamples: string): DataC
     generation: formatLineage(survivor.membership.generations),
     term: Math.max(raftLog.initialState().hardState.term, end.term),
     revision: survivor.revision,
+    lastWriteMs: notes.lastWriteMs,
     log: { end, commit, termStarts: termStartsUpTo(raftLog, trusted) },
     samples: [...compacted, ...samplesUpTo(raftLog, trusted)].slice(-samplesMax),
     members: survivor.membership.members.map((one) => listed(one, false)),

@@ -8,6 +8,7 @@ import type { Callers } from "./callers.ts";
 import { clusterNameOf } from "./cluster-name.ts";
 import { decideStart } from "./decide-start.ts";
 import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
+import { pauseMsAfter } from "./joining-timing.ts";
 import { hasOldData } from "./old-data.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
@@ -44,14 +45,6 @@ interface FirstStartParts {
   readonly auth: PeerAuth;
   readonly callers: Callers;
   readonly waiting: Waiting;
-}
-
-/**
- * Returns the pause in milliseconds after a round of requests. It is shorter for the first rounds, when the peers are usually
- * starting too.
- */
-export function pauseMsAfter(round: number): number {
-  return round < 20 ? 250 : 1_000;
 }
 
 /** Bootstraps or joins a cluster for a member that has no WAL. The caller holds the lock of the data directory. */

@@ -8,15 +8,7 @@
  * release that ignores it.
  */
 import { assert } from "../../lib/assert.ts";
-import {
-  generationsOf,
-  hasWritesBeyond,
-  type Identity,
-  judgeRemoval,
-  type Member,
-  type MemberPorts,
-  type OwnHistory,
-} from "../../member/index.ts";
+import { generationsOf, hasWritesBeyond, judgeRemoval, type Member, type OwnHistory } from "../../member/index.ts";
 import type { PeerGuard, PeerResponse } from "../../ports/index.ts";
 import {
   addressHash,
@@ -27,61 +19,33 @@ import {
   generationsBeyond,
   parseLineage,
 } from "../../state/membership/index.ts";
-import { readSurvivor } from "../recovery/index.ts";
-import type { StatusResponse } from "./protocol.ts";
-import { QuarantineError } from "./quarantine.ts";
-import { respondToSurvivor } from "./recovery-peers.ts";
 import { leftBehindQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 
 /** The peer header that carries a member's generations. */
 export const generationHeader = "x-etcd-generation";
 
-interface OpenedLog {
-  readonly identity: Identity;
+/** The member's log, and the members whose quorum recoveries an operator has overruled on its data directory. */
+interface GuardParts {
   readonly raftLog: OwnHistory["raftLog"];
+  readonly overruledIds: readonly bigint[];
+  /** Stops the running member, and makes it wait for an operator. */
+  quarantine(quarantine: Quarantine): void;
 }
-
-/** The part of a member's history that is in its store. */
-export type StoredHistory = Omit<OwnHistory, "raftLog">;
 
 /** The peer guard that compares this member's generations with those of its peers. */
 export class GenerationGuard implements PeerGuard {
-  /** The members whose quorum recoveries an operator has overruled on this data directory. */
-  overruledIds: readonly bigint[] = [];
-  /** The member's log; set once its WAL is open. */
-  #storage: OpenedLog | undefined;
+  readonly #parts: GuardParts;
   /** Set once the member has started. */
   #member: Member | undefined;
-  readonly #quarantine: (quarantine: Quarantine) => void;
 
-  /** `quarantine` is a callback that stops the running member and makes it wait for an operator. */
-  constructor(quarantine: (quarantine: Quarantine) => void) {
-    this.#quarantine = quarantine;
+  constructor(parts: GuardParts) {
+    this.#parts = parts;
   }
 
-  /** The member's log; undefined until its WAL is open. */
-  get raftLog(): OwnHistory["raftLog"] | undefined {
-    return this.#storage?.raftLog;
-  }
-
-  /**
-   * Runs one attempt to start the member. Keeps references to its log and to the started member, from which the guard reads its
-   * history.
-   */
-  async follow<Started extends Member>(
-    start: (onLogOpened: (log: OpenedLog) => void) => Promise<Started>,
-  ): Promise<Started> {
-    try {
-      const member = await start((storage) => {
-        this.#storage = storage;
-      });
-      this.#member = member;
-      member.events.superseded.subscribe(this.#quarantine);
-      return member;
-    } catch (error) {
-      this.#storage = undefined;
-      throw error;
-    }
+  /** Begins to compare the generations of a member that has just started. */
+  watch(member: Member): void {
+    this.#member = member;
+    member.events.superseded.subscribe(this.#parts.quarantine);
   }
 
   headers(): Readonly<Record<string, string>> {
@@ -123,44 +87,14 @@ export class GenerationGuard implements PeerGuard {
     // and the data is kept.
     if (history === undefined) return true;
 
-    const verdict = judgeRemoval(history, lineage, this.overruledIds);
+    const verdict = judgeRemoval(history, lineage, this.#parts.overruledIds);
     if (verdict.action === "wait") this.waitForChoice(verdict.reason);
     return verdict.action === "leave";
   }
 
   /** Stops the running member until an operator has chosen between its history and the one that `evidence` describes. */
   waitForChoice(evidence: string): void {
-    this.#quarantine(leftBehindQuarantine(evidence));
-  }
-
-  /**
-   * Returns a peer's response that credibly reports the starting member as removed, if there is one. Throws `QuarantineError` if
-   * an operator must decide. If the member's store is already open, pass the history that it holds as `stored`.
-   */
-  async findRemover(
-    responses: readonly StatusResponse[],
-    { ports, options }: { readonly ports: MemberPorts; readonly options: Member["options"] },
-    stored?: StoredHistory,
-  ): Promise<StatusResponse | undefined> {
-    const removers = responses.filter(({ status }) => status?.isRequesterRemoved);
-    if (removers.length === 0) return undefined;
-
-    assert(this.#storage !== undefined, "the WAL is open when a start checks for its removal");
-    const logOnly = { raftLog: this.#storage.raftLog, appliedIndex: 0, membership: { generations: [] } };
-    const history = stored ? { ...logOnly, ...stored } : ((await readSurvivor(ports, options))?.history ?? logOnly);
-
-    const verdicts = removers.map(({ status }) => judgeRemoval(history, status!.generation, this.overruledIds));
-    for (const verdict of verdicts)
-      if (verdict.action === "wait") throw new QuarantineError(leftBehindQuarantine(verdict.reason));
-    return removers.find((_, at) => verdicts[at]!.action === "leave");
-  }
-
-  /** Responds to a peer that is about to run a quorum recovery: see `recovery-peers.ts`. */
-  respond(body: Uint8Array): PeerResponse {
-    return respondToSurvivor(
-      body,
-      this.#storage && { ...this.#storage, appliedIndex: this.#member?.appliedIndex ?? 0 },
-    );
+    this.#parts.quarantine(leftBehindQuarantine(evidence));
   }
 
   /**
@@ -180,15 +114,14 @@ export class GenerationGuard implements PeerGuard {
     // Quarantine this member only if the recovery ran at its own address. A recovery drill on a copy at another address must not stop
     // the original.
     if (own.survivorAddress === addressHash(options.advertisePeerUrls))
-      this.#quarantine(otherCopyRecovered(history, missed));
+      this.#parts.quarantine(otherCopyRecovered(history, missed));
     return true;
   }
 
   #history(): OwnHistory | undefined {
     const member = this.#member;
-    const storage = this.#storage;
-    if (member === undefined || storage === undefined) return undefined;
-    return { raftLog: storage.raftLog, appliedIndex: member.appliedIndex, membership: member.membership };
+    if (member === undefined) return undefined;
+    return { raftLog: this.#parts.raftLog, appliedIndex: member.appliedIndex, membership: member.membership };
   }
 }
 

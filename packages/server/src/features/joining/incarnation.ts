@@ -8,6 +8,7 @@ import { assert } from "../../lib/assert.ts";
 import { type MemberOptions, type MemberPorts, memberPaths, type Resumption } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
+import { isBehind } from "./log-summary.ts";
 import { decodeId, fieldsOf, objectOf, textsOf } from "./protocol.ts";
 
 /** One run of a data directory, and its lineage. */
@@ -109,6 +110,23 @@ export function writeIncarnations(disk: Disk, options: MemberOptions, record: In
   const peers = Object.fromEntries([...record.peers].map(([id, one]) => [id, formatIncarnation(one)]));
 
   return replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify({ ...record, own, peers })}\n` });
+}
+
+/** Records durably that a quarantined directory has its member's current data, and on which terms the member goes on. */
+export async function supersedeIncarnations(
+  ports: MemberPorts,
+  options: MemberOptions,
+  { rivalId, next }: { readonly rivalId: string | undefined; readonly next: Resumption | undefined },
+): Promise<void> {
+  const record = await readIncarnations(ports.disk, options);
+  const own = nextIncarnation(ports, { previous: record.own, supersedes: true });
+  const ignoredClusters = rivalId === undefined ? record.ignoredClusters : [...record.ignoredClusters, rivalId];
+
+  // The member may not have caught up since an earlier resumption, whose log it must still wait for.
+  const earlier = record.resumption;
+  const end = earlier && next && isBehind(next.end, earlier.end) ? earlier.end : next?.end;
+  const resumption = next && end ? { term: Math.max(next.term, earlier?.term ?? 0), end } : earlier;
+  await writeIncarnations(ports.disk, options, { ...record, own, ignoredClusters, resumption });
 }
 
 function pathOf(options: MemberOptions): string {

@@ -1,9 +1,9 @@
-export { type Choice, describeHistory, type History, type Keep, recoverCommand } from "./choices.ts";
+export { type Choice, describeHistory, type History, type Keep, mergeHistories, recoverCommand } from "./choices.ts";
 export {
+  type ChoiceOptions,
+  type ChoicePorts,
   chooseHistory,
-  readWaiting,
   requestReplacement,
-  type WaitingDirectory,
   withdrawDecision,
 } from "./choose-history.ts";
 export { clusterNameOf } from "./cluster-name.ts";

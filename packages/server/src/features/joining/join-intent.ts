@@ -5,9 +5,18 @@
  * Invariant: an ID is used with at most one WAL, because a member that lost its WAL has forgotten its votes and acknowledged
  * entries.
  */
-import { type MemberOptions, memberPaths } from "../../member/index.ts";
+import { assert } from "../../lib/assert.ts";
+import { type MemberOptions, memberPaths, type StartPlan } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
-import { decodeParticipant, decodePlacement, fieldsOf, type Participant, type Placement } from "./protocol.ts";
+import { parseId, parseInitialCluster } from "../../state/membership/index.ts";
+import {
+  decodeParticipant,
+  decodePlacement,
+  fieldsOf,
+  memberOf,
+  type Participant,
+  type Placement,
+} from "./protocol.ts";
 
 /** The stored progress of a member's first start: its chosen identity and, once decided, the cluster that it bootstraps or joins. */
 export interface JoinIntent {
@@ -31,6 +40,43 @@ export async function readIntent(disk: Disk, options: MemberOptions): Promise<Jo
 export async function writeIntent(disk: Disk, options: MemberOptions, intent: JoinIntent): Promise<void> {
   await replaceTextFile(disk, { path: pathOf(options), text: `${JSON.stringify(intent)}\n` });
   await disk.syncDirectory(options.dataDir);
+}
+
+/** Returns the plan for the first start of a member that has a place in a cluster. */
+export function planOf({ self, placement }: JoinIntent): StartPlan {
+  assert(placement !== undefined, "a member gets a WAL only after it has a place in a cluster");
+
+  const { clusterId, isBootstrap } = placement;
+  const members = placement.members.map(memberOf);
+  const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
+  return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
+}
+
+/** Makes the next empty start join a cluster, even without `--join`: at these URLs, or else at those of `--initial-cluster`. */
+export function requestJoin(disk: Disk, dataDir: string, urls: readonly string[]): Promise<void> {
+  return replaceTextFile(disk, { path: memberPaths({ dataDir }).joinRequest, text: urls.join("\n") });
+}
+
+/** Returns the URLs at which `requestJoin` makes an empty member join; undefined if it was not called. */
+export async function readJoinRequest(disk: Disk, options: MemberOptions): Promise<string[] | undefined> {
+  const urls = (await readTextFile(disk, memberPaths(options).joinRequest))?.split("\n").filter(Boolean);
+  return urls?.length === 0 ? initialUrlsOf(options) : urls;
+}
+
+/** Withdraws a `requestJoin`, and returns whether there was one. */
+export async function removeJoinRequest(disk: Disk, dataDir: string): Promise<boolean> {
+  const path = memberPaths({ dataDir }).joinRequest;
+  if ((await disk.stat(path)) === undefined) return false;
+
+  await disk.remove(path);
+  await disk.syncDirectory(dataDir);
+  return true;
+}
+
+/** Returns the peer URLs in `--initial-cluster`; none if the flag is malformed. */
+export function initialUrlsOf({ initialCluster }: MemberOptions): string[] {
+  const cluster = parseInitialCluster(initialCluster);
+  return cluster.ok ? [...cluster.value.values()].flat().map(({ text }) => text) : [];
 }
 
 function pathOf(options: MemberOptions): string {

@@ -1,49 +1,36 @@
 /**
- * Starts a Raft member, applying `--join` and a scheduled quorum recovery if either is present. Serves the peer routes for joining
- * from before the member starts until it stops. A member without `--join` never joins or rejoins by itself, but has the same peer
- * guards.
+ * Starts a Raft member in four steps: it inspects the data directory, gathers the evidence of peers, witnesses and the
+ * backup, lets `decide-restart.ts` decide, and acts. A quarantined directory takes the same steps in `quarantine-wait.ts`.
+ * It also serves the peer routes for joining, from before the member starts until it stops.
  */
-
 import { LogMismatchError } from "@etcd-ts/raft";
 import { assert } from "../../lib/assert.ts";
+import { waitMs } from "../../lib/wait.ts";
 import {
-  type Identity,
+  closeDirectory,
   type Member,
   type MemberCallbacks,
-  MemberCluster,
   type MemberOptions,
   type MemberPorts,
   memberPaths,
-  RemovedMemberError,
   recordAction,
   type StartPlan,
   whenFree,
 } from "../../member/index.ts";
-import type {
-  LinkHeaders,
-  PeerClient,
-  PeerGuard,
-  PeerIdentity,
-  PeerNetwork,
-  PeerRequest,
-  PeerResponse,
-} from "../../ports/index.ts";
-import { formatId, type Membership, parseId } from "../../state/membership/index.ts";
+import type { LinkHeaders, PeerClient, PeerRequest, PeerResponse } from "../../ports/index.ts";
 import { ShortWalError } from "../../storage/wal/index.ts";
-import { findSupersessions, firstInForce } from "../recovery/index.ts";
-import { overruleFence, readOverruledSurvivors } from "../witness/index.ts";
+import { overruleFence } from "../witness/index.ts";
 import { type AfterRemoval, decideAfterRemoval } from "./after-removal.ts";
-import { withAttemptMetrics } from "./attempt-metrics.ts";
 import { Callers } from "./callers.ts";
-import { copyOfMember } from "./describe-copy.ts";
+import { decideRestart, type RestartDecision } from "./decide-restart.ts";
+import { copyOfSurvivor } from "./describe-copy.ts";
 import { FirstStart, type JoinConfig } from "./first-start.ts";
-import { GenerationGuard } from "./generation-guard.ts";
-import { IdentityCheck } from "./identity-check.ts";
-import { readIncarnations } from "./incarnation.ts";
-import { type JoinIntent, readIntent, writeIntent } from "./join-intent.ts";
-import { LogGuard } from "./log-guard.ts";
-import { memberStatus } from "./member-status.ts";
-import { watchMembership } from "./membership-watch.ts";
+import { gatherEvidence } from "./gather-evidence.ts";
+import { GuardedMember, type StartMember } from "./guarded-member.ts";
+import { supersedeIncarnations } from "./incarnation.ts";
+import { type Inspection, inspectDirectory } from "./inspect-directory.ts";
+import { planOf, readJoinRequest, removeJoinRequest, requestJoin } from "./join-intent.ts";
+import { pauseMsAfter, surveyMs } from "./joining-timing.ts";
 import { finishSettingAside, setAside } from "./old-data.ts";
 import { PeerAuth, type PeerAuthConfig } from "./peer-auth.ts";
 import {
@@ -51,23 +38,17 @@ import {
   joinPaths,
   joinStatuses,
   jsonResponse,
-  memberOf,
   type PeerStatus,
-  type Requester,
-  type StatusResponse,
   statusOf,
   statusResponse,
   surveyPeers,
   withTimeout,
 } from "./protocol.ts";
-import { endQuarantine, QuarantineError, writeQuarantine } from "./quarantine.ts";
+import { endQuarantine, writeQuarantine } from "./quarantine.ts";
 import { QuarantineWait } from "./quarantine-wait.ts";
 import { QuorumRecovery } from "./quorum-recovery.ts";
-import { recoveryPath } from "./recovery-peers.ts";
-import { Registrar } from "./registrar.ts";
-import { checkListedPeers, checkUnlistedPeers, ObsoleteDataError, type Restart } from "./restart-check.ts";
-import { readTermSamples } from "./term-samples.ts";
-import { copyQuarantine, mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
+import { recoveryPath, respondToSurvivor } from "./recovery-peers.ts";
+import { mismatchQuarantine, type Quarantine, revertedQuarantine } from "./wait-causes.ts";
 import { Waiting } from "./waiting.ts";
 
 /** `MemberOptions`, extended with the settings for joining a cluster. */
@@ -80,87 +61,50 @@ export interface JoiningOptions extends MemberOptions {
   readonly absoluteWalDir?: string;
 }
 
-type StartMember<Ports, Started> = (
-  ports: Ports,
-  options: MemberOptions,
-  callbacks: MemberCallbacks,
-) => Promise<Started>;
-
-/**
- * Timeout of the status requests that are sent to peers before a restart. It is short because a restart must not depend on the
- * peers being up.
- */
-const restartCheckMs = 2_000;
-
 /** Starts one server's member, and serves join requests. Route peer requests to `respond`, then call `start` and `run` once each. */
 export class Joining<Ports extends MemberPorts, Started extends Member> {
   readonly waiting: Waiting;
   /** Whether the server must start again, with a new `Joining`, after `onRemoved` has stopped it. Otherwise it exits with 0. */
   wantsRestart = false;
-  readonly #generation = new GenerationGuard((quarantine) => this.restart(quarantine));
-  readonly #guards: PeerGuard[] = [this.#generation];
-  readonly #recovery: QuorumRecovery;
   readonly #ports: Ports;
-  readonly #start: StartMember<Ports, Started>;
+  readonly #startMember: StartMember<Ports, Started>;
   readonly #options: JoiningOptions;
+  readonly #recovery: QuorumRecovery;
   readonly #auth: PeerAuth;
   readonly #callers: Callers;
-  readonly #identity: IdentityCheck;
   /** A peer client with a short timeout, for the checks that delay a start. */
-  readonly #quickClient: PeerClient;
+  readonly #client: PeerClient;
   /** The automatic actions that were taken before the member and its audit log existed. `run` records them. */
   readonly #earlyActions: { readonly action: string; readonly reason: string }[] = [];
-  #firstStart: FirstStart | undefined;
-  #intent: JoinIntent | undefined;
-  #network: PeerNetwork | undefined;
-  #running: { readonly member: Member; readonly registrar: Registrar } | undefined;
   #callbacks: MemberCallbacks | undefined;
   #wait: QuarantineWait | undefined;
-  #logGuard: LogGuard | undefined;
-  /** Whether the member goes on after its data was reverted, and who has decided that. */
-  #resumedBy: "evidence" | "operator" | undefined;
-  #hasFollowed = false;
+  #firstStart: FirstStart | undefined;
+  #inspection: Inspection | undefined;
+  #guarded: GuardedMember | undefined;
+  /** How the last wait has ended: whether the data was reverted, and whether an operator has chosen it. */
+  #lastWait = { isResumed: false, isChosen: false };
   #isEnding = false;
 
   constructor(start: StartMember<Ports, Started>, { ports, options }: { ports: Ports; options: JoiningOptions }) {
     this.waiting = new Waiting(ports.log);
-    this.#callers = new Callers(ports.clock);
-    this.#start = async (memberPorts, memberOptions, callbacks) => {
-      const onStoreOpened = this.#loaded.bind(this);
-      const storedSamples = await readTermSamples(ports.disk, options);
-      const { resumption } = await readIncarnations(ports.disk, options);
-      const resumed = { ...memberOptions, resumption, acceptsShortWal: this.#resumedBy !== undefined };
-      const memberDir = memberPaths(options).member;
-      this.#generation.overruledIds = await readOverruledSurvivors({ disk: ports.disk, memberDir });
-
-      const member = await withAttemptMetrics(ports.metrics, (metrics) =>
-        this.#generation.follow((onLogOpened) =>
-          start({ ...memberPorts, metrics }, resumed, { ...callbacks, onLogOpened, onStoreOpened }),
-        ),
-      );
-      this.#guardLog(member, storedSamples);
-      return member;
-    };
     this.#ports = ports;
+    this.#startMember = start;
     this.#options = options;
     this.#auth = new PeerAuth(ports.disk, options.peerAuth);
-    this.#quickClient = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: restartCheckMs });
-    this.#identity = new IdentityCheck({
-      ports,
-      options,
-      listed: options.join?.urls ?? [],
-      client: this.#quickClient,
-      callers: this.#callers,
-      waiting: this.waiting,
-      quarantine: (quarantine) => this.restart(quarantine),
-    });
-    this.#guards.push(this.#identity);
-    this.#recovery = new QuorumRecovery({
-      ports,
-      options,
-      survey: (urls) => this.#survey({}, [...new Set([...(options.join?.urls ?? []), ...urls])]),
-      record: (action) => void this.#earlyActions.push(action),
-    });
+    this.#callers = new Callers(ports.clock);
+    this.#client = withTimeout(ports.peerClient, { clock: ports.clock, timeoutMs: surveyMs });
+
+    const survey = (more: readonly string[]) => {
+      const all = new Set([...(options.join?.urls ?? []), ...more]);
+      const urls = [...all].filter((url) => !options.advertisePeerUrls.includes(url));
+      return surveyPeers(this.#client, { urls, requester: {} });
+    };
+    this.#recovery = new QuorumRecovery({ ports, options, survey, record: (one) => void this.#earlyActions.push(one) });
+  }
+
+  /** When the running member applied its last write, in Unix milliseconds; 0 if that is unknown. */
+  get lastWriteMs(): number {
+    return this.#guarded?.lastWriteMs ?? 0;
   }
 
   /** Records the sender of a Raft stream request. Call it for every such request, even before the member runs. */
@@ -173,58 +117,48 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     const starting = () => jsonResponse(joinStatuses.retry, { error: "the member is starting" });
     if (path === joinPaths.status)
       return this.#status(body).then((status) => (status ? statusResponse(status) : starting()));
-    if (path === recoveryPath) return Promise.resolve(this.#generation.respond(body));
-    if (path === joinPaths.join) return this.#running?.registrar.respond(body) ?? Promise.resolve(starting());
-    return undefined;
+    if (path === joinPaths.join) return this.#guarded?.registrar?.respond(body) ?? Promise.resolve(starting());
+    if (path !== recoveryPath) return undefined;
+
+    const storage = this.#inspection?.directory.storage;
+    const appliedIndex = this.#guarded?.member?.appliedIndex ?? 0;
+    return Promise.resolve(respondToSurvivor(body, storage && { ...storage, appliedIndex }));
   }
 
-  /** Starts the member, like `startMember`. With `--join` and no data, it waits until it can bootstrap or join a cluster. */
+  /** Starts the member, like `startMember`. It waits without a limit while the member may not run, or has no cluster. */
   async start(callbacks: MemberCallbacks): Promise<Started> {
-    this.#callbacks = callbacks;
     const { disk } = this.#ports;
-    const options = this.#options;
+    const { dataDir } = this.#options;
+    this.#callbacks = callbacks;
+
     // Report an unusable token file now, and not at the first join.
     await this.#auth.token();
-    if (options.join !== undefined) await finishSettingAside(disk, options);
+    await finishSettingAside(disk, this.#options);
     await this.#recovery.decide();
 
-    const own = { ...callbacks, onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
-    const member = await this.#startWhenAllowed(own).finally(() => this.waiting.clear());
-    if (member.options.forceNewCluster === true) await endQuarantine(disk, options.dataDir);
-    await this.#recovery.finish().catch((error) => member.stop().then(() => Promise.reject(error)));
+    const member = await this.#serve(await this.#awaitUsableDirectory().finally(() => this.waiting.clear()));
+    try {
+      if (member.options.forceNewCluster === true) await endQuarantine(disk, dataDir);
+      await removeJoinRequest(disk, dataDir);
+      await this.#recovery.finish();
+    } catch (error) {
+      await member.stop();
+      throw error;
+    }
     return member;
   }
 
   /** Starts to accept join requests and to watch the membership. Call it after the audit log has been attached to the member. */
   run(member: Member): void {
-    assert(this.#running === undefined, "a server runs one member");
-    assert(this.waiting.report === undefined, "a waiting server runs no member");
-
-    const { peerClient: client } = this.#ports;
-    const clusterName = this.#intent?.placement?.clusterName;
-    this.#running = { member, registrar: new Registrar(member, { client, auth: this.#auth, clusterName }) };
+    assert(this.#guarded !== undefined && this.waiting.report === undefined, "a waiting server runs no member");
     for (const action of this.#earlyActions) recordAction(member, { ...action, memberId: member.memberId });
 
-    const noteLeader = () => {
-      if (member.leaderId === 0n) return;
-      this.#recovery.isRecovering = false;
-      this.#hasFollowed = true;
-    };
-    noteLeader();
-    member.events.leaderChanged.subscribe(noteLeader);
-
-    this.#identity.watch(member, this.#intent?.placement);
-
-    const { join } = this.#options;
-    if (join === undefined) return;
-    assert(this.#network !== undefined, "a member that was started has a network");
-    void watchMembership(member, {
-      urls: join.urls,
-      client,
-      network: this.#network,
-      generation: this.#generation,
+    this.#guarded.run({
+      join: this.#options.join,
       onRemoved: () => this.#removed(),
-      onCopy: (evidence) => this.restart(copyQuarantine(evidence)),
+      onLeader: () => {
+        this.#recovery.isRecovering = false;
+      },
     });
   }
 
@@ -236,22 +170,150 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     this.#end({ restarts: true, quarantine });
   }
 
-  /** Adds the `LogGuard`. It must be the last guard, so that it sees only peers whose identity has been accepted. */
-  #guardLog(member: Member, storedSamples: string): void {
-    const { raftLog } = this.#generation;
-    assert(raftLog !== undefined && member.cluster instanceof MemberCluster, "a member that was started runs Raft");
+  /** Repeats the steps of a start until the member may run. Each repetition follows a wait, or finds an empty directory. */
+  async #awaitUsableDirectory(): Promise<Inspection> {
+    // Forcing a new cluster counts as the operator's decision on a quarantine.
+    if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
 
-    const isNew = this.#firstStart !== undefined;
-    const guard = new LogGuard({
-      member,
-      raftLog,
-      isNew,
-      storedSamples,
-      quarantine: (quarantine) => this.restart(quarantine),
+    for (; ; await this.#leaveQuarantine()) {
+      const inspection = await inspectDirectory(this.#ports, this.#memberOptions(), await this.#planner());
+      if (inspection instanceof ShortWalError) {
+        await this.#quarantine(revertedQuarantine(inspection.evidence));
+        continue;
+      }
+
+      this.#inspection = inspection;
+      const decision = await this.#decide(inspection).catch(async (error: Error) => {
+        await closeDirectory(inspection.directory);
+        throw error;
+      });
+      if (decision.kind === "serve") return inspection;
+
+      this.#inspection = undefined;
+      await closeDirectory(inspection.directory);
+      if (decision.kind === "wait") await this.#quarantine(decision.quarantine);
+      if (decision.kind === "join") await this.#setAside(inspection.self.id, decision.reason);
+    }
+  }
+
+  /** Gathers the evidence and decides, until the decision no longer depends on what the peers do next. */
+  async #decide(inspection: Inspection): Promise<RestartDecision> {
+    const ports = this.#ports;
+    const { isResumed } = this.#lastWait;
+    const start = this.#recovery.startOptions.forceNewCluster ? "forced" : isResumed ? "resumed" : "plain";
+
+    // A new member has just asked its peers, and so has a requested recovery.
+    const join = this.#firstStart !== undefined || this.#recovery.isRecovering ? undefined : this.#options.join;
+    const gathering = { ports, client: this.#client, callers: this.#callers, join, start } as const;
+
+    for (let round = 0; ; await waitMs(ports.clock, pauseMsAfter(round++))) {
+      const wasUnlisted = this.waiting.report !== undefined;
+      const decision = decideRestart({ ...(await gatherEvidence(inspection, gathering)), wasUnlisted });
+
+      if (decision.kind === "unlisted")
+        await this.waiting.set({ code: "unlisted-cluster", reason: decision.reason, command: "", loses: "" });
+      else if (decision.kind !== "peerRecovers") return this.waiting.clear().then(() => decision);
+      else if (round === 0) ports.log.warn("waiting for a peer that recovers from quorum loss");
+    }
+  }
+
+  async #quarantine(quarantine: Quarantine): Promise<void> {
+    await writeQuarantine(this.#ports.disk, this.#options.dataDir, quarantine);
+
+    // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits instead.
+    if (quarantine.code === "copy") throw new Error(quarantine.reason);
+  }
+
+  /** If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for that. */
+  async #leaveQuarantine(): Promise<void> {
+    const ports = this.#ports;
+    const options = this.#options;
+    const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
+
+    this.#lastWait = { isResumed: false, isChosen: false };
+    this.#wait = new QuarantineWait({
+      ports,
+      options,
+      directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
+      joinUrls: join?.urls,
+      hasJoinToken: options.peerAuth.tokenFile !== undefined,
+      client: this.#client,
+      waiting: this.waiting,
+      beginRecovery: () => this.#recovery.decideWhileWaiting(),
     });
-    this.#logGuard = guard;
-    this.#guards.push(guard);
-    member.cluster.filterMessages(guard);
+    const outcome = await this.#wait.run();
+    this.#wait = undefined;
+    if (outcome === undefined) return;
+
+    if (outcome.kind === "join") {
+      if (join === undefined) await requestJoin(ports.disk, dataDir, outcome.urls);
+      return this.#setAside("member", outcome.reason);
+    }
+
+    const { quarantine, resumption: next } = outcome;
+    const { fence, witnessId, rivalId } = quarantine;
+    const isChosen = quarantine.decision === "keepData";
+    if (fence !== undefined)
+      await overruleFence({ disk: ports.disk, memberDir: memberPaths(options).member }, { witnessId, fence });
+    else if (isChosen || next !== undefined) await supersedeIncarnations(ports, options, { rivalId, next });
+    await endQuarantine(ports.disk, dataDir);
+
+    this.#lastWait = { isResumed: next !== undefined, isChosen };
+    ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
+    if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
+  }
+
+  async #setAside(label: string, reason: string): Promise<void> {
+    const { disk, log, clock } = this.#ports;
+    const name = `${label}-${Math.floor(clock.wallMs())}`;
+    const path = await whenFree(this.#ports, this.#options.dataDir, () => setAside(disk, this.#options, name));
+
+    log.warn("set the old data aside, to join as a new member", { reason, path });
+    this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
+  }
+
+  /** Returns the function that finds the cluster of an empty member; undefined if that is left to etcd's flags. */
+  async #planner(): Promise<(() => Promise<StartPlan>) | undefined> {
+    const options = this.#options;
+    const urls = await readJoinRequest(this.#ports.disk, options);
+    const join = options.join ?? (urls && { urls, bootstrapExpect: 0 });
+    if (join === undefined) return undefined;
+
+    return async () => {
+      const parts = { options, join, auth: this.#auth, callers: this.#callers, waiting: this.waiting };
+      this.#firstStart = new FirstStart(this.#ports, parts);
+      const intent = await this.#firstStart.run();
+      assert(intent.hasWal !== true, "an ID is used with at most one WAL");
+
+      const { bootstrapReason: reason } = this.#firstStart;
+      if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
+      return planOf(intent);
+    };
+  }
+
+  #memberOptions(): JoiningOptions {
+    const { isResumed, isChosen } = this.#lastWait;
+    return { ...this.#options, ...this.#recovery.startOptions, acceptsShortWal: isResumed, isChosen };
+  }
+
+  #serve(inspection: Inspection): Promise<Started> {
+    const { join, initialClusterState } = this.#options;
+    const joins = join !== undefined || inspection.placement !== undefined;
+    const options = {
+      ...this.#memberOptions(),
+      resumption: inspection.incarnations.resumption,
+      expectedVoters: join?.replicas ?? join?.bootstrapExpect,
+      wantsPromotion: joins,
+      // Skip the check of the peers' initial data, because no Go member takes part in a bootstrap with --join.
+      initialClusterState: joins ? "existing" : initialClusterState,
+    };
+
+    const parts = { options, inspection, client: this.#client, callers: this.#callers, auth: this.#auth };
+    const isNew = this.#firstStart !== undefined;
+    this.#guarded = new GuardedMember({ ...parts, ports: this.#ports, isNew, quarantine: (one) => this.restart(one) });
+
+    const callbacks = { onFatal: (error: Error) => this.#failed(error), onRemoved: () => this.#removed() };
+    return this.#guarded.start(this.#startMember, { ports: this.#ports, callbacks });
   }
 
   /** Stores the quarantine, if any, and then calls `onRemoved` to stop the server. Later calls do nothing. */
@@ -271,10 +333,11 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
 
   #removed(): void {
     const { join } = this.#options;
-    const member = this.#running?.member;
-    if (join === undefined || member === undefined) return this.#end({ restarts: join !== undefined });
+    const guarded = this.#guarded;
+    if (join === undefined || guarded?.member === undefined) return this.#end({ restarts: join !== undefined });
 
-    const parts = { client: this.#quickClient, join, generation: this.#generation, hasFollowed: this.#hasFollowed };
+    const { member, generation, hasFollowed } = guarded;
+    const parts = { client: this.#client, join, generation, hasFollowed };
     void decideAfterRemoval(member, parts).then((next) => this.#end(next));
   }
 
@@ -283,202 +346,20 @@ export class Joining<Ports extends MemberPorts, Started extends Member> {
     else this.#callbacks?.onFatal(error);
   }
 
-  /** Repeats the start until the data directory is usable. Each retry follows a wait, or starts on an empty directory. */
-  async #startWhenAllowed(callbacks: MemberCallbacks): Promise<Started> {
-    const { disk } = this.#ports;
-    const { dataDir } = this.#options;
-
-    // Forcing a new cluster counts as the operator's decision, so in that case do not wait in quarantine.
-    if (!this.#recovery.startOptions.forceNewCluster) await this.#leaveQuarantine();
-
-    for (;;) {
-      try {
-        return await this.#startOrCancelRecovery(callbacks);
-      } catch (error) {
-        if (error instanceof ObsoleteDataError) await this.#setAside(error.memberId, error.message);
-        else if (error instanceof QuarantineError) await writeQuarantine(disk, dataDir, error.quarantine);
-        else if (error instanceof ShortWalError && this.#resumedBy === undefined)
-          await writeQuarantine(disk, dataDir, revertedQuarantine(error.evidence));
-        else throw error;
-
-        // Fail the first start of a clone, so that the operator notices. When the supervisor restarts it, it waits in quarantine
-        // instead.
-        if (error instanceof QuarantineError && error.quarantine.code === "copy") throw new Error(error.message);
-      }
-      await this.#leaveQuarantine();
-    }
-  }
-
-  /** If the data directory is quarantined, waits until the member may serve or join, and prepares the directory for that. */
-  async #leaveQuarantine(): Promise<void> {
-    const ports = this.#ports;
-    const options = this.#options;
-    const { dataDir, walDir, join, absoluteDataDir = dataDir, absoluteWalDir = walDir } = options;
-
-    this.#resumedBy = undefined;
-    this.#wait = new QuarantineWait({
-      ports,
-      options,
-      directories: { dataDir: absoluteDataDir, walDir: absoluteWalDir ?? "" },
-      joinUrls: join?.urls,
-      client: this.#quickClient,
-      waiting: this.waiting,
-      beginRecovery: () => this.#recovery.decideWhileWaiting(),
-    });
-    const outcome = await this.#wait.run();
-    this.#wait = undefined;
-    if (outcome === undefined) return;
-    if (outcome.kind === "join") return this.#setAside("member", outcome.reason);
-
-    const { quarantine, resumption } = outcome;
-    const { fence, witnessId } = quarantine;
-    const isChosen = quarantine.decision === "keepData";
-    if (fence !== undefined)
-      await overruleFence({ disk: ports.disk, memberDir: memberPaths(options).member }, { witnessId, fence });
-    else if (isChosen || resumption !== undefined) await this.#identity.overrule(quarantine, resumption);
-    await endQuarantine(ports.disk, dataDir);
-
-    if (resumption !== undefined) this.#resumedBy = isChosen ? "operator" : "evidence";
-    ports.log.warn("going on with this data", { cause: quarantine.reason, reason: outcome.reason });
-    if (!isChosen) this.#earlyActions.push({ action: "resume", reason: `${quarantine.reason}; ${outcome.reason}` });
-  }
-
-  async #setAside(label: string, reason: string): Promise<void> {
-    const { disk, log, clock } = this.#ports;
-    const name = `${label}-${Math.floor(clock.wallMs())}`;
-    const path = await whenFree(this.#ports, this.#options.dataDir, () => setAside(disk, this.#options, name));
-
-    log.warn("set the old data aside, to join as a new member", { reason, path });
-    this.#earlyActions.push({ action: "set-data-aside", reason: `${reason}; its data is in ${path}` });
-  }
-
-  /** Starts the member. If it was removed, cancels its scheduled quorum recovery, which would otherwise fail every later start. */
-  async #startOrCancelRecovery(callbacks: MemberCallbacks): Promise<Started> {
-    try {
-      return await this.#startMember(callbacks);
-    } catch (error) {
-      if (!(this.#recovery.isRecovering && error instanceof RemovedMemberError)) throw error;
-      await this.#recovery.cancel("this member was removed from its cluster: recover from another one");
-      await this.#leaveQuarantine();
-      return this.#startMember(callbacks);
-    }
-  }
-
-  #startMember(callbacks: MemberCallbacks): Promise<Started> {
-    const { join } = this.#options;
-    const options = {
-      ...this.#options,
-      ...this.#recovery.startOptions,
-      expectedVoters: join?.replicas ?? join?.bootstrapExpect,
-      wantsPromotion: join !== undefined,
-    };
-    const openNetwork = (self: PeerIdentity) => {
-      this.#network = this.#ports.openNetwork({ ...self, guards: this.#guards });
-      return this.#network;
-    };
-    if (join === undefined) return this.#start({ ...this.#ports, openNetwork }, options, callbacks);
-    const planner = {
-      create: () => this.#create(join),
-      opened: this.#opened.bind(this),
-    };
-    // Pass "existing" to skip the check of the peers' initial data. No Go member takes part in a bootstrap with --join, so that check
-    // is not needed.
-    const joining = { ...options, initialClusterState: "existing" } as const;
-    return this.#start({ ...this.#ports, openNetwork }, joining, { ...callbacks, planner });
-  }
-
-  async #create(join: JoinConfig): Promise<Identity> {
-    this.#firstStart = new FirstStart(this.#ports, {
-      options: this.#options,
-      join,
-      auth: this.#auth,
-      callers: this.#callers,
-      waiting: this.waiting,
-    });
-    const intent = await this.#firstStart.run();
-    assert(intent.hasWal !== true, "an ID is used with at most one WAL");
-    const { bootstrapReason: reason } = this.#firstStart;
-    if (reason !== undefined) this.#earlyActions.push({ action: "bootstrap", reason });
-    return planOf(intent).identity;
-  }
-
-  async #opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined> {
-    const { disk } = this.#ports;
-    const id = formatId(identity.memberId);
-    const stored = await readIntent(disk, this.#options);
-    const intent = stored?.self.id === id && stored.placement !== undefined ? stored : undefined;
-    this.#intent = intent;
-    if (stored !== undefined && !stored.hasWal) await writeIntent(disk, this.#options, { ...stored, hasWal: true });
-    if (isFresh && intent === undefined)
-      throw new ObsoleteDataError(id, `the first start of member ${id} was interrupted`);
-
-    const restart = this.#recovery.isRecovering ? undefined : this.#restartOf(identity);
-    if (restart !== undefined) await checkListedPeers(restart);
-    return isFresh ? planOf(intent!) : undefined;
-  }
-
-  async #loaded(identity: Identity, membership: Membership, appliedIndex: number): Promise<void> {
-    const isForced = this.#recovery.startOptions.forceNewCluster;
-    const { raftLog } = this.#generation;
-    assert(raftLog !== undefined, "the WAL is opened before the store");
-
-    const opened = { ...identity, history: { raftLog, appliedIndex, membership } };
-    const evidence = isForced ? [] : await findSupersessions(this.#ports, opened);
-    const superseded = await firstInForce(evidence, { disk: this.#ports.disk, directories: this.#options });
-    if (superseded !== undefined) throw new QuarantineError(superseded.stop);
-
-    const restart = isForced ? undefined : this.#restartOf(identity);
-    if (restart !== undefined) await checkUnlistedPeers(restart, { membership, appliedIndex });
-
-    return this.#identity.beforeRun({ ...identity, membership, placement: this.#intent?.placement, isForced });
-  }
-
-  /** Returns the arguments for the checks of a restart; undefined at a first start, and without `--join`. */
-  #restartOf(identity: Identity): Restart | undefined {
-    const options = this.#options;
-    const { join } = options;
-    if (join === undefined || this.#firstStart !== undefined) return undefined;
-    return {
-      ports: this.#ports,
-      options,
-      join,
-      identity,
-      generation: this.#generation,
-      survey: this.#survey.bind(this),
-    };
-  }
-
-  #survey(requester: Requester, all: readonly string[]): Promise<StatusResponse[]> {
-    const urls = all.filter((url) => !this.#options.advertisePeerUrls.includes(url));
-    return surveyPeers(this.#quickClient, { urls, requester });
-  }
-
   async #status(body: Uint8Array): Promise<PeerStatus | undefined> {
-    const { name, advertisePeerUrls: peerUrls } = this.#options;
-    const member = this.#running?.member;
     // Report the placeholder ID "1": the real ID is not known before the WAL is open, and no peer needs it.
-    if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self: { id: "1", name, peerUrls } });
+    const self = { id: "1", name: this.#options.name, peerUrls: this.#options.advertisePeerUrls };
     const waiting = this.waiting.report;
     const empty = this.#firstStart?.status;
+    if (this.#recovery.isRecovering) return statusOf({ state: "recovering", self });
     if (empty !== undefined) return { ...empty, waiting };
-    if (waiting !== undefined)
-      return statusOf({ state: "waiting", self: { id: "1", name, peerUrls }, waiting, copy: this.#wait?.own });
-    if (member === undefined) return undefined;
-    const placement = this.#intent?.placement;
-    const status = { ...(await memberStatus(member, { body, placement })), incarnation: this.#identity.token };
+    if (waiting !== undefined) return statusOf({ state: "waiting", self, waiting, copy: this.#wait?.own });
+    if (this.#guarded?.registrar !== undefined) return this.#guarded.status(body);
 
-    const { raftLog } = this.#generation;
-    if (fieldsOf(body)["wantsCopy"] !== true || raftLog === undefined || this.#logGuard === undefined) return status;
-    const isChosen = this.#resumedBy === "operator" && !this.#hasFollowed;
-    return { ...status, copy: copyOfMember(member, { ...this.#logGuard.summary, raftLog, isChosen }) };
+    // Of two members that start together, at least one must see the other's copy.
+    const { survivor, notes } = this.#inspection ?? {};
+    if (survivor === undefined || notes === undefined || fieldsOf(body)["wantsCopy"] !== true) return undefined;
+    const copy = this.#guarded?.copy ?? { ...copyOfSurvivor(survivor, notes), isChosen: this.#lastWait.isChosen };
+    return statusOf({ state: "waiting", self, copy });
   }
-}
-
-function planOf({ self, placement }: JoinIntent): StartPlan {
-  assert(placement !== undefined, "a member gets a WAL only after it has a place in a cluster");
-
-  const { clusterId, isBootstrap } = placement;
-  const members = placement.members.map(memberOf);
-  const identity = { memberId: parseId(self.id)!, clusterId: parseId(clusterId)! };
-  return { identity, members, bootstrapMembers: isBootstrap ? members : [] };
 }

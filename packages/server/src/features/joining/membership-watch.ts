@@ -8,9 +8,8 @@ import { catchUp, type Member, recordAction } from "../../member/index.ts";
 import type { PeerClient, PeerNetwork } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import type { GenerationGuard } from "./generation-guard.ts";
-import { isCopyOf } from "./move-check.ts";
 import { findOtherHistory } from "./other-history.ts";
-import { hasSameItems, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
+import { hasSameItems, isCopyOf, memberOf, type PeerStatus, requestStatus, surveyPeers } from "./protocol.ts";
 
 const intervalMs = 1_000;
 /** The interval between searches for a recovered cluster. */

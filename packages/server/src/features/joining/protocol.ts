@@ -73,6 +73,8 @@ export interface PeerStatus {
   /** Whether the requester's ID has been removed from the cluster, or a quorum recovery has discarded the entry that added it. */
   readonly isRequesterRemoved: boolean;
   readonly removalCause: RemovalCause | undefined;
+  /** Whether the responder admits a new member only with a join token. */
+  readonly needsJoinToken: boolean;
   /** The responder's data, if the requester wants it. Releases before 1.3 do not send it. */
   readonly copy: DataCopy | undefined;
 }
@@ -176,6 +178,11 @@ async function requestAtAllAddresses(
   return responses.filter(({ isV6 }) => reached.some((other) => other.isV6 === isV6));
 }
 
+/** Returns whether a status comes from another process with this member's ID: a copy of its data directory. */
+export function isCopyOf({ self }: PeerStatus, own: Omit<Participant, "name">): boolean {
+  return self?.id === own.id && !hasSameItems(self.peerUrls, own.peerUrls);
+}
+
 /** Returns a status with the given fields, and all others empty. */
 export function statusOf(fields: Partial<PeerStatus> & { readonly state: PeerStatus["state"] }): PeerStatus {
   return { ...decodeStatus({ state: fields.state })!, ...fields };
@@ -206,6 +213,7 @@ function decodeStatus(fields: Record<string, unknown>): PeerStatus | undefined {
     requesterUrls: decodeUrls(fields["requesterUrls"]) ?? [],
     hasRequesterServed: fields["hasRequesterServed"] === true,
     isRequesterRemoved: fields["isRequesterRemoved"] === true,
+    needsJoinToken: fields["needsJoinToken"] === true,
     copy: decodeCopy(fields["copy"]),
   };
 }

@@ -5,14 +5,20 @@
  * The server holds the lock of the directory only for moments, so `etcdutl` can export or recover it meanwhile.
  */
 import { AssertionError } from "../../lib/assert.ts";
-import { waitMs } from "../../lib/wait.ts";
+import { waitMs, within } from "../../lib/wait.ts";
 import { type MemberOptions, type MemberPorts, whenFree } from "../../member/index.ts";
 import { DiskError, type PeerClient } from "../../ports/index.ts";
-import { consultBackup, type ForcedStartPorts, readSurvivor, type Survivor } from "../recovery/index.ts";
+import {
+  type BackupEnd,
+  consultBackup,
+  type ForcedStartPorts,
+  readSurvivor,
+  readWitnessTerm,
+  type Survivor,
+} from "../recovery/index.ts";
 import { recoverCommand } from "./choices.ts";
 import type { DataCopy } from "./data-copy.ts";
 import {
-  type BackupEnd,
   decideWait,
   needsEvidence,
   rivalUrlsIn,
@@ -20,10 +26,11 @@ import {
   type WaitDecision,
   type WaitEvidence,
 } from "./decide-wait.ts";
-import { copyOfSurvivor } from "./describe-copy.ts";
+import { copyOfSurvivor, readStoredNotes } from "./describe-copy.ts";
+import { initialUrlsOf } from "./join-intent.ts";
+import { comparisonTiming, surveyMs } from "./joining-timing.ts";
 import { hasSameItems, type StatusResponse, surveyPeers } from "./protocol.ts";
-import { comparisonTiming, readQuarantine, type StoredQuarantine, updateQuarantine } from "./quarantine.ts";
-import { readTermSamples } from "./term-samples.ts";
+import { readQuarantine, type StoredQuarantine, updateQuarantine } from "./quarantine.ts";
 import type { Quarantine } from "./wait-causes.ts";
 import type { QuarantinedDirectories, Waiting } from "./waiting.ts";
 
@@ -35,6 +42,7 @@ export interface WaitParts {
   readonly directories: QuarantinedDirectories;
   /** The URLs of `--join`; undefined without that flag. */
   readonly joinUrls: readonly string[] | undefined;
+  readonly hasJoinToken: boolean;
   /** The client for status requests. It must have a short timeout. */
   readonly client: PeerClient;
   readonly waiting: Waiting;
@@ -56,6 +64,7 @@ export class QuarantineWait {
   readonly #parts: WaitParts;
   #survivor: Survivor | undefined;
   #isInspected = false;
+  #witnessTerm = 0;
   #backup: { readonly end: BackupEnd | undefined; readonly dueMs: number } | undefined;
 
   constructor(parts: WaitParts) {
@@ -80,15 +89,24 @@ export class QuarantineWait {
   }
 
   async #gather(quarantine: Quarantine): Promise<WaitEvidence> {
-    const { options, joinUrls } = this.#parts;
-    const self = { name: options.name, peerUrls: options.advertisePeerUrls };
-    const join = joinUrls === undefined ? "none" : "noLeader";
-    if (!needsEvidence(quarantine, { canJoin: joinUrls !== undefined }))
-      return { quarantine, self, join, own: undefined, responses: [], backup: undefined };
+    const { options, joinUrls, hasJoinToken } = this.#parts;
+    const self = { name: options.name, peerUrls: options.advertisePeerUrls, hasJoinToken };
+    if (!needsEvidence(quarantine, { hasJoin: joinUrls !== undefined }))
+      return {
+        quarantine,
+        self,
+        listed: joinUrls && [],
+        own: undefined,
+        responses: [],
+        backup: undefined,
+        witnessTerm: 0,
+      };
 
     if (!this.#isInspected) await this.#inspect();
     const { own } = this;
-    const unlisted = [...urlsOf(own), ...(quarantine.rivalUrls ?? [])].filter((url) => !joinUrls?.includes(url));
+    const initial = joinUrls === undefined ? initialUrlsOf(options) : [];
+    const all = [...urlsOf(own), ...(quarantine.rivalUrls ?? []), ...initial];
+    const unlisted = all.filter((url) => !joinUrls?.includes(url));
     const [listed, known] = await Promise.all([this.#survey(joinUrls ?? []), this.#survey(unlisted.slice(0, urlsMax))]);
 
     // A peer with later data may know members that this one does not.
@@ -98,7 +116,7 @@ export class QuarantineWait {
 
     const responses = [...listed, ...known, ...further];
     const backup = responses.some(isLeader) ? undefined : await this.#backupEnd();
-    return { quarantine, self, own, responses, backup, join: listed.some(isLeader) ? "leader" : join };
+    return { quarantine, self, own, responses, backup, listed: joinUrls && listed, witnessTerm: this.#witnessTerm };
   }
 
   /** Reads the data directory. If it is corrupt, `own` stays undefined, and the member can only join again. */
@@ -109,13 +127,16 @@ export class QuarantineWait {
     const lock = await whenFree(ports, options.dataDir, () => ports.disk.lockDirectory(options.dataDir));
     try {
       this.#survivor = await readSurvivor(ports, options);
-      this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readTermSamples(ports.disk, options));
+      this.own = this.#survivor && copyOfSurvivor(this.#survivor, await readStoredNotes(ports.disk, options));
     } catch (error) {
       if (error instanceof AssertionError) throw error;
       ports.log.warn("cannot read the data directory", { error: (error as Error).message });
     } finally {
       await lock.release();
     }
+
+    const term = this.#survivor && within(ports.clock, surveyMs, readWitnessTerm(ports, this.#survivor));
+    this.#witnessTerm = (await term) ?? 0;
   }
 
   /** Asks the servers at `urls` for their copies. It leaves out this server, but not a running member at its address. */

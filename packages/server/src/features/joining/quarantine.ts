@@ -5,7 +5,6 @@
  * never applies to a later quarantine. A waiting server adds its latest comparison to the file, for `etcdutl recover`,
  * which has no credentials for the peer port.
  */
-import { assert } from "../../lib/assert.ts";
 import { memberPaths } from "../../member/index.ts";
 import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { type Comparison, decodeComparison } from "./choices.ts";
@@ -14,29 +13,10 @@ import { type Quarantine, waitCodeOf } from "./wait-causes.ts";
 
 const decisions = ["rejoin", "keepData"] as const;
 
-/**
- * How often a waiting server compares, and stores even an unchanged comparison. `etcdutl recover` allows `settleMs` for a
- * change to show, and takes the server for stopped after `staleMs`.
- */
-export const comparisonTiming = { pollMs: 1_000, settleMs: 6_000, refreshMs: 5_000, staleMs: 30_000 } as const;
-assert(comparisonTiming.pollMs < comparisonTiming.settleMs, "the tool awaits at least one comparison");
-assert(2 * comparisonTiming.refreshMs < comparisonTiming.staleMs, "one slow comparison is not taken for a stop");
-
 /** A quarantine as it is stored, with the last comparison of a waiting server and its time in Unix milliseconds. */
 export interface StoredQuarantine extends Quarantine {
   readonly comparison?: Comparison | undefined;
   readonly comparedMs?: number | undefined;
-}
-
-/** Thrown to abort the start of a member. `Joining` then stores the quarantine and waits. */
-export class QuarantineError extends Error {
-  override readonly name = "QuarantineError";
-  readonly quarantine: Quarantine;
-
-  constructor(quarantine: Quarantine) {
-    super(quarantine.reason);
-    this.quarantine = quarantine;
-  }
 }
 
 /** Returns the quarantine of a data directory, if it has one. A malformed file also counts as a quarantine. */

@@ -32,8 +32,8 @@ import {
   stateOf,
   writeRequest,
 } from "../recovery/index.ts";
+import { hasMoved } from "./addresses.ts";
 import { recoverCommand } from "./choices.ts";
-import { hasMoved } from "./move-check.ts";
 import type { StatusResponse } from "./protocol.ts";
 import { readQuarantine } from "./quarantine.ts";
 import { findRecoveryPeers } from "./recovery-peers.ts";
@@ -93,7 +93,7 @@ export class QuorumRecovery {
         throw new Error(
           `cannot start the recovery drill: ${refusal}; to withdraw it, run ${recoverCommand(dataDir)} --cancel`,
         );
-      if (refusal !== undefined) await this.cancel(refusal);
+      if (refusal !== undefined) await this.#cancel(refusal);
     } finally {
       await lock.release();
     }
@@ -120,7 +120,7 @@ export class QuorumRecovery {
 
     if (await removeRequest(disk, dataDir)) {
       if (this.isRecovering) record({ action: "recover-quorum", reason: "etcdutl recover-quorum was run on its data" });
-      else await this.cancel("it was requested during this start: stop the member first");
+      else await this.#cancel("it was requested during this start: stop the member first");
     }
 
     const path = flagMarkPath(options);
@@ -135,7 +135,7 @@ export class QuorumRecovery {
   }
 
   /** Cancels the recovery: removes the recovery request, so that the member starts normally. */
-  async cancel(reason: string): Promise<void> {
+  async #cancel(reason: string): Promise<void> {
     const { ports, options, record } = this.#parts;
     ports.log.error("canceled the quorum recovery", { reason });
     record({ action: cancellationAction, reason });
@@ -259,8 +259,9 @@ export class QuorumRecovery {
   }
 
   #hasMoved({ membership, memberId }: Survivor): boolean {
+    // The copy of a v2 backup is not in its own member list.
     const recorded = membership.member(memberId)?.peerUrls ?? [];
-    return hasMoved(recorded, this.#parts.options.advertisePeerUrls);
+    return recorded.length === 0 || hasMoved(recorded, this.#parts.options.advertisePeerUrls);
   }
 }
 

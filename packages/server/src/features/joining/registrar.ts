@@ -11,6 +11,7 @@ import { confirmLeadership, type Member, recordAction } from "../../member/index
 import type { PeerClient, PeerResponse } from "../../ports/index.ts";
 import { formatId, type ReadonlyMember } from "../../state/membership/index.ts";
 import { agreedClusterName } from "./cluster-name.ts";
+import { checkGapMsMax, goneAfterMs } from "./joining-timing.ts";
 import type { PeerAuth } from "./peer-auth.ts";
 import {
   decodeParticipant,
@@ -25,11 +26,6 @@ import {
   type StatusResponse,
   textOf,
 } from "./protocol.ts";
-
-/** How long a member must be unreachable before a joiner at another address may take its name, or before a dead learner is removed. */
-export const goneAfterMs = 30_000;
-/** The maximum time between two checks of an unreachable member. After a longer gap, its unreachable time starts again from 0. */
-const checkGapMsMax = 15_000;
 
 const failure = (status: number, error: string) => jsonResponse(status, { error });
 const retry = (reason: string) => failure(joinStatuses.retry, reason);

@@ -34,7 +34,7 @@ export const waitCauses = {
     summary: "It ran alone with the witness, and its data is from before that.",
     endsBy: "nothing",
     mayHaveOwnWrites: false,
-    keptBy: "recovery",
+    keptBy: "majority",
   },
   copy: {
     summary: "The same member runs elsewhere. The start that discovers this exits with 1; later ones wait.",
@@ -49,7 +49,7 @@ export const waitCauses = {
     keptBy: "never",
   },
   replaced: {
-    summary: "You chose `--keep cluster` while it was stopped, and `--join` leads to no leader yet.",
+    summary: "You chose `--keep cluster` while it was stopped, and the others have no leader yet.",
     endsBy: "nothing",
     mayHaveOwnWrites: false,
     keptBy: "restart",

@@ -34,7 +34,9 @@ const pollMs = 1_000;
 
 /** The I/O interfaces of a starting member that a recovery uses. */
 export interface ForcedStartPorts extends RecoveryPorts {
-  readonly backup?: { readonly store: ObjectStore; readonly url?: string } | undefined;
+  readonly backup?:
+    | { readonly store: ObjectStore; readonly url?: string; readonly uploader?: string | undefined }
+    | undefined;
 }
 
 /** A quorum recovery that a starting member is about to carry out. */
@@ -51,7 +53,7 @@ export interface ForcedRecovery {
 }
 
 /** The facts that the new generation records, or the reason why the recovery is refused. */
-export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness"> | { readonly refusal: string };
+export type Clearance = Pick<RecoveryTerms, "loss" | "oldWitness" | "renewedWitness"> | { readonly refusal: string };
 
 /** A recovery that has consulted its witness. */
 interface Fencing extends Pick<ForcedRecovery, "request">, Pick<PendingClaim, "mayBeDrill"> {
@@ -103,11 +105,13 @@ export async function beginRecovery(ports: ForcedStartPorts, recovery: ForcedRec
   const witnesses = [...takenWitnesses(recovery, { rivals, owner }), ...(old ? [old] : [])];
   const oldWitness = witnesses.length > 0 ? ({ type: "add", witnesses } as const) : undefined;
 
-  if (acceptsLoss) return { loss: "accepted", oldWitness };
-  if (plan.loss !== "none" || old?.pending !== undefined) return { loss: "unknown", oldWitness };
+  // A store that has failed may be lost with the other members, so the operator decides where the next witness goes.
+  const renewedWitness = request?.renewsWitness === true && old?.pending === undefined ? old : undefined;
+  if (acceptsLoss) return { loss: "accepted", oldWitness, renewedWitness };
+  if (plan.loss !== "none" || old?.pending !== undefined) return { loss: "unknown", oldWitness, renewedWitness };
 
   assert(survivor.witness === undefined || old !== undefined, "a recovery without loss has fenced its witness");
-  return { loss: "none", oldWitness };
+  return { loss: "none", oldWitness, renewedWitness };
 }
 
 /** Returns the old witnesses that show another history, or did before this start, each with a takeover. */

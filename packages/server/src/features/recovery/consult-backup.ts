@@ -1,13 +1,13 @@
-/** Finds the newest point in the surviving member's continuous backup. It reads no data, so it needs no encryption key. */
-
+/** Finds the newest point in a stopped member's continuous backup. It reads no data, so it needs no encryption key. */
 import { within } from "../../lib/wait.ts";
 import type { Clock, ObjectStore } from "../../ports/index.ts";
-import { type ArchivePoint, findTimelines, Timeline } from "../backup/archive/index.ts";
+import { type ArchivePoint, findTimelines, newestHeartbeat, Timeline } from "../backup/archive/index.ts";
 import type { Survivor } from "./survivor.ts";
 
 const timeoutMs = 10_000;
 
-interface BackupEnd extends ArchivePoint {
+/** The newest point of the timeline that a member has last written or followed. */
+export interface BackupEnd extends ArchivePoint {
   /** Another timeline that ends later, such as that of an earlier recovery on another member. */
   readonly laterTimeline?: string | undefined;
   /** The time of the newest point on the other timelines of the same cluster ID; 0 if there are none. */
@@ -16,6 +16,13 @@ interface BackupEnd extends ArchivePoint {
 
 /** The newest archived point, or the reason why it is unknown. */
 export type BackupFinding = BackupEnd | Error;
+
+/** The last index in a timeline, and its last uploader as the heartbeat describes it. */
+export interface LastUpload {
+  readonly index: number;
+  readonly address: string | undefined;
+  readonly uploader: string | undefined;
+}
 
 /** Returns the end of the survivor's timeline in `store`; undefined if the cluster has no backup. Never rejects. */
 export async function consultBackup(
@@ -30,6 +37,13 @@ export async function consultBackup(
   return (
     (await within(clock, timeoutMs, end)) ?? new Error(`${store.url} did not respond within ${timeoutMs / 1_000} s`)
   );
+}
+
+/** Returns the last upload to a timeline, with few requests; undefined if it is empty. Rejects if the store fails. */
+export async function readLastUpload(store: ObjectStore, path: string): Promise<LastUpload | undefined> {
+  const timeline = new Timeline(store, path);
+  const [end, heartbeat] = await Promise.all([timeline.end(), newestHeartbeat(timeline)]);
+  return end && { index: end.index, address: heartbeat?.address, uploader: heartbeat?.uploader };
 }
 
 async function findEnd(store: ObjectStore, path: string): Promise<BackupEnd> {

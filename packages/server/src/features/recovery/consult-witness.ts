@@ -135,6 +135,13 @@ export function rivalIn(finding: WitnessFinding | undefined): string | undefined
   return finding.running.length > 0 || finding.rivalId !== undefined ? fenceText(finding.payload) : undefined;
 }
 
+/** Returns the term in the record of the survivor's witness; 0 if it has none, or that is fenced or cannot be read. */
+export async function readWitnessTerm(ports: WitnessPorts, survivor: Survivor): Promise<number> {
+  const target = targetOf(survivor);
+  const found = target && (await withWitness(ports, target, (witness) => witness.consult()));
+  return found === undefined || found instanceof Error || isFenced(found.record) ? 0 : found.record.term;
+}
+
 /** Returns whether other members could be committing without the survivor, given the first evidence. */
 function needsWatch(survivor: Survivor, { isCopy, record, holderId, rivalId }: WitnessEvidence): boolean {
   const others = survivor.membership.voters.flatMap(({ id }) => (id === survivor.memberId ? [] : id));

@@ -1,10 +1,12 @@
 export { beginRecovery, type ForcedRecovery, type ForcedStartPorts } from "./begin-recovery.ts";
 export { cancellationAction, noticeCancellation } from "./cancellation-notice.ts";
-export { consultBackup } from "./consult-backup.ts";
+export { type BackupEnd, consultBackup, type LastUpload, readLastUpload } from "./consult-backup.ts";
+export { readWitnessTerm } from "./consult-witness.ts";
 export { OldWitnessRepair } from "./old-witness-repair.ts";
 export { OldWitnesses } from "./old-witnesses.ts";
 export { type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 export {
+  type Locations,
   markDrill,
   type RecoveryRequest,
   readDrillMark,
@@ -23,5 +25,5 @@ export {
   requestRecovery,
 } from "./request-recovery.ts";
 export { findSupersessions, firstInForce } from "./supersession.ts";
-export { readSurvivor, type Survivor } from "./survivor.ts";
+export { currentTimelineIn, readSurvivor, type Survivor, survivorIn } from "./survivor.ts";
 export { WritePause } from "./write-pause.ts";

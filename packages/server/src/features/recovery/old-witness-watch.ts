@@ -6,21 +6,22 @@
  * after a quorum has confirmed its state.
  */
 import type { doctorpb } from "@etcd-ts/proto";
-import { assert } from "../../lib/assert.ts";
 import { catchUp, type Member, recordAction } from "../../member/index.ts";
-import type { OldWitness, Retirement } from "../../state/membership/index.ts";
+import type { FenceOwner, OldWitness, Retirement } from "../../state/membership/index.ts";
 import {
   type Claim,
+  type ClaimState,
   changeUnlessDegraded,
   checkClaim,
   checkIntervalMs,
+  claimStateOf,
   folderOf,
+  OriginalWatch,
   showSignOfLife,
   type WitnessPlace,
   writeClaim,
 } from "../witness/index.ts";
 import { type WitnessPorts, withPlace } from "./consult-witness.ts";
-import { OriginalWatch } from "./drill.ts";
 import { firstInForce, supersessionsBy } from "./supersession.ts";
 
 /** The delay before a check that continues the work of the previous one. */
@@ -35,6 +36,7 @@ export class OldWitnessWatch {
   readonly #member: Member;
   readonly #ports: WitnessPorts;
   readonly #witness: OldWitness;
+  readonly #state: ClaimState;
   #dueMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
   /** Whether the cluster had the claim at the last read. Before the first read, this is what the cluster has recorded. */
@@ -55,7 +57,8 @@ export class OldWitnessWatch {
     this.#member = member;
     this.#ports = ports;
     this.#witness = witness;
-    this.#hasClaim = witness.pending === undefined;
+    this.#state = claimStateOf(witness);
+    this.#hasClaim = !this.#isPending;
   }
 
   /** The problem that the last check has left, if any. A missing quorum is not among them, because `doctor` reports that itself. */
@@ -88,7 +91,7 @@ export class OldWitnessWatch {
    * Whether another cluster would find out in this witness that it was given up. `confirmed`: the last check has found this cluster's
    * claim. `reading`: the next check is in progress.
    */
-  get claimState(): "confirmed" | "reading" | "unconfirmed" {
+  get confirmation(): "confirmed" | "reading" | "unconfirmed" {
     if (!this.#hasClaim || !this.#hasChecked || this.#error !== "") return "unconfirmed";
     return this.#readingSinceMs === undefined ? "confirmed" : "reading";
   }
@@ -107,6 +110,11 @@ export class OldWitnessWatch {
         this.#checking = undefined;
       });
     return this.#checking;
+  }
+
+  /** Whether the cluster has yet to record that its claim is written. */
+  get #isPending(): boolean {
+    return this.#state.name === "fencing" || this.#state.name === "overruling";
   }
 
   /** The circumstances of the witness's change. Undefined if it is still current, is known to have a fence, or may be the cause of a pause. */
@@ -133,7 +141,7 @@ export class OldWitnessWatch {
   /** The consequence of a failed check, for the operator. */
   get #risk(): string {
     if (this.#hasClaim) return "cannot read the old witness, so it would not notice that another history was chosen";
-    if (this.#witness.owner !== undefined) return "cannot fence the old witness, so old members may be serving too";
+    if ("owner" in this.#state) return "cannot fence the old witness, so old members may be serving too";
     return "cannot overrule the fence in the old witness, so the recovered cluster may be serving too";
   }
 
@@ -185,7 +193,7 @@ export class OldWitnessWatch {
     this.#hasClaim = claim.kind === "held" || claim.kind === "unfenced";
 
     if (this.#hasClaim) {
-      const isRecorded = witness.pending === undefined && witness.retirement === undefined;
+      const isRecorded = !this.#isPending && witness.retirement === undefined;
       if (claim.kind === "held" && !isRecorded) await this.#record("claimed");
 
       // While it is still the current witness, the token belongs to that one's checks.
@@ -208,15 +216,17 @@ export class OldWitnessWatch {
   async #claim(place: WitnessPlace, found: Claim): Promise<number> {
     const member = this.#member;
     const witness = this.#witness;
+    const state = this.#state;
 
     // A member without a quorum must not stop another cluster. Its own may be given up, or have changed this witness.
     this.#needsLeader = member.leaderId === 0n;
     if (this.#needsLeader) return checkIntervalMs;
-    if (witness.pending?.mayBeDrill === true && !(await this.#isOriginalStopped(place))) return followUpMs;
+    if (state.name === "fencing" && state.mayBeDrill && !(await this.#isOriginalStopped(place, state.owner)))
+      return followUpMs;
     if ((await catchUp(member)) !== undefined || this.#isOver) return followUpMs;
 
     this.#hasClaim = await writeClaim(place, witness, found);
-    const action = witness.owner === undefined ? "overrule-fence" : "fence-witness";
+    const action = "owner" in state ? "fence-witness" : "overrule-fence";
     if (this.#hasClaim && !member.lifetime.isOver)
       recordAction(member, {
         action,
@@ -226,12 +236,11 @@ export class OldWitnessWatch {
   }
 
   /** Returns whether the survivor's original is known to be stopped. If it is running, ends the drill's watch. */
-  async #isOriginalStopped(place: WitnessPlace): Promise<boolean> {
+  async #isOriginalStopped(place: WitnessPlace, owner: FenceOwner): Promise<boolean> {
     const { clock, log } = this.#ports;
-    const { owner, url } = this.#witness;
-    assert(owner !== undefined, "only a recovery can be a drill");
+    const { url } = this.#witness;
 
-    const state = await this.#original.poll({ ...place, memberId: owner.survivorId }, clock);
+    const { state } = await this.#original.poll({ ...place, memberId: owner.survivorId }, clock);
     if (state !== "running") return state === "stopped";
 
     if (await this.#record("forget"))

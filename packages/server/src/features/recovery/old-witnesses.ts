@@ -25,10 +25,10 @@ export class OldWitnesses implements Service {
     for (const watch of this.#currentWatches()) watch.tick();
   }
 
-  /** Returns the state of the cluster's claim to a witness. It is `unconfirmed` unless that witness is being watched. */
-  claimStateOf(id: bigint): OldWitnessWatch["claimState"] {
+  /** Returns whether the cluster's claim to a witness is confirmed. It is `unconfirmed` unless that witness is being watched. */
+  confirmationOf(id: bigint): OldWitnessWatch["confirmation"] {
     const witness = this.#member.membership.oldWitnesses.find((one) => one.id === id);
-    return (witness && this.#watches.get(witness)?.claimState) ?? "unconfirmed";
+    return (witness && this.#watches.get(witness)?.confirmation) ?? "unconfirmed";
   }
 
   /** Checks the old witnesses now, and resolves with their problems, for `etcdctl doctor`. */

@@ -131,7 +131,7 @@ function describeWitness(survivor: Survivor, { witness, isDrill }: Findings): st
     );
 
   const copy = witness.isCopy ? " This data directory is an outdated copy." : "";
-  const fate = `${copy} The recovery fences and drops the witness`;
+  const fate = `${copy} The recovery fences the witness`;
   if (witness.mayBeServing) return `${describeRunning(survivor, witness)}.${fate}, which STOPS that cluster.`;
 
   const quietFate = `${fate}, so for a drill on a copy, use etcdutl recover --as-copy.`;

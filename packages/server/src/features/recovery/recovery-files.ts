@@ -28,6 +28,8 @@ export interface RecoveryRequest {
   readonly isDrill?: boolean;
   /** Whether a server that waits carries the request out at once, instead of at its next start. */
   readonly isImmediate?: boolean;
+  /** Whether the recovered cluster sets a new witness in the place of the one that it fences. */
+  readonly renewsWitness?: boolean;
   /** The index at which the backup ended. If it has grown by the start, the cluster is still serving. */
   readonly backupIndex?: number | undefined;
   /** The time at which the cluster's other timelines ended. If one has grown by the start, another recovery's cluster is serving. */
@@ -60,6 +62,7 @@ export async function readRequest(disk: Disk, dataDir: string): Promise<Recovery
     acceptsLoss: fields["acceptsLoss"] === true,
     isDrill: fields["isDrill"] === true,
     isImmediate: fields["isImmediate"] === true,
+    renewsWitness: fields["renewsWitness"] === true,
     backupIndex: typeof fields["backupIndex"] === "number" ? fields["backupIndex"] : undefined,
     othersEndMs: typeof fields["othersEndMs"] === "number" ? fields["othersEndMs"] : undefined,
     stoppedTokens: textsByKey(fields["stoppedTokens"]),
@@ -77,7 +80,7 @@ export async function removeRequest(disk: Disk, dataDir: string): Promise<boolea
   if ((await disk.stat(requestPath(dataDir))) === undefined) return false;
 
   await disk.remove(requestPath(dataDir));
-  await disk.syncDirectory(memberDir(dataDir));
+  await disk.syncDirectory(memberPaths({ dataDir }).member);
   return true;
 }
 
@@ -145,8 +148,4 @@ function requestPath(dataDir: string): string {
 
 function locationsPath(dataDir: string): string {
   return memberPaths({ dataDir }).locations;
-}
-
-function memberDir(dataDir: string): string {
-  return memberPaths({ dataDir, walDir: undefined }).member;
 }

@@ -53,5 +53,6 @@ test("a file that names another choice than this member's data requests no quoru
   const cluster = await BareCluster.start(1);
   const host = cluster.hosts[0]!;
   assert.equal(await cluster.finish(touch(cluster, host, { text: "cluster\n" }).trigger.consume()), "cluster");
-  assert.equal(await touch(cluster, host, { text: "backup\n" }).restart(), undefined);
+  assert.equal(await cluster.finish(touch(cluster, host, { text: "backup\n" }).trigger.consume()), "backup");
+  assert.equal(await readRequest(host.disk, `${host.name}.etcd`), undefined);
 });

@@ -1,7 +1,7 @@
 /**
  * Handles the trigger file `recover-quorum` in a pod's data directory. An operator cannot run `etcdutl recover-quorum` while the
  * container's first process locks the data directory, and creates this file instead. If the file contains `accept-data-loss`, it
- * acts like that flag. If it contains `cluster`, it stands for `etcdutl recover --keep cluster` instead.
+ * acts like that flag. If it contains `cluster` or `backup`, it stands for that choice of `etcdutl recover --keep`.
  *
  * Invariant: the file applies only to the state in which it was created. It is deleted when the member starts or has a working
  * quorum, and is invalid once the log has advanced.
@@ -38,23 +38,24 @@ export class RecoveryTrigger {
 
   /**
    * Turns the `recover-quorum` file, if it exists, into a recovery request or discards it. Call it before every start, even on an
-   * empty volume. Resolves with `cluster` if the file asks for that choice, which the caller must then store.
+   * empty volume. Resolves with any other choice that the file asks for, which the caller must then carry out.
    */
-  async consume(): Promise<"cluster" | undefined> {
+  async consume(): Promise<"cluster" | "backup" | undefined> {
     const { disk } = this.#ports;
     const text = await readTextFile(disk, this.#path);
     if (text === undefined) return undefined;
 
     const choice = text.trim();
-    const obstacle = choice === "backup" ? "this file cannot restore a backup" : await this.#obstacle();
+    const obstacle = await this.#obstacle();
     if (obstacle !== undefined) return this.#discard(obstacle).then(() => undefined);
 
     // Remove the trigger file first: a lost recovery request can be repeated, but a request that takes effect twice splits the
     // cluster.
     await this.#remove();
-    if (choice === "cluster") return choice;
+    if (choice === "cluster" || choice === "backup") return choice;
 
-    await writeRequest(disk, this.#directories.dataDir, { acceptsLoss: choice === "accept-data-loss" });
+    const request = { acceptsLoss: choice === "accept-data-loss", renewsWitness: choice === "this" };
+    await writeRequest(disk, this.#directories.dataDir, request);
     return undefined;
   }
 

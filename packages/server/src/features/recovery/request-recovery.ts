@@ -3,7 +3,7 @@ import { memberPaths } from "../../member/index.ts";
 import type { Disk, ObjectStore } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { Wal } from "../../storage/wal/index.ts";
-import { consultBackup } from "./consult-backup.ts";
+import { type BackupFinding, consultBackup } from "./consult-backup.ts";
 import { consultWitness, type RecoveryPorts } from "./consult-witness.ts";
 import { planRecovery, type RecoveryPlan, stateOf } from "./plan-recovery.ts";
 import {
@@ -35,12 +35,17 @@ export interface RecoveryOptions extends Locations {
   readonly isDryRun?: boolean;
   /** Whether a server that waits recovers at once, instead of at its next start. */
   readonly isImmediate?: boolean;
+  /** Whether the recovered cluster sets a new witness in the place of the one that it fences. */
+  readonly renewsWitness?: boolean;
 }
 
 /** The result of the command. Only `scheduled` affects the next start; `planned` is the result of a dry run. */
 export interface RecoveryResult {
   readonly outcome: "scheduled" | "planned" | "refused" | "tokenUsed" | "noData";
   readonly plan?: RecoveryPlan;
+  /** The evidence behind the plan. */
+  readonly survivor?: Survivor;
+  readonly backup?: BackupFinding | undefined;
   /** The report for the operator, in sentences. */
   readonly lines: readonly string[];
 }
@@ -48,7 +53,7 @@ export interface RecoveryResult {
 /** Requests the recovery of a stopped member. The caller holds the lock of the data directory. Rejects if the data is corrupt. */
 export async function requestRecovery(ports: RequestPorts, options: RecoveryOptions): Promise<RecoveryResult> {
   const { disk } = ports;
-  const { dataDir, once, isDryRun = false, isImmediate = false } = options;
+  const { dataDir, once, isDryRun = false, isImmediate = false, renewsWitness = false } = options;
   if (once !== undefined && (await isTokenUsed(disk, { dataDir, once }))) return { outcome: "tokenUsed", lines: [] };
 
   const { request, ...result } = await prepare(ports, options);
@@ -56,7 +61,7 @@ export async function requestRecovery(ports: RequestPorts, options: RecoveryOpti
 
   // Write the request before marking the `--once` token as used, so that a repeated command still works after a crash between the two
   // steps.
-  if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate });
+  if (request !== undefined) await writeRequest(disk, dataDir, { ...request, isImmediate, renewsWitness });
   // A refused recovery also uses up the `--once` token. Otherwise the command would take effect at some later start.
   if (once !== undefined) await spendToken(disk, { dataDir, once });
   return request === undefined ? result : { ...result, outcome: "scheduled" };
@@ -107,7 +112,8 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
   ]);
 
   const plan = planRecovery(survivor, { witness, backup, superseded, acceptsLoss, isDrill });
-  if (plan.refusal !== undefined) return { outcome: "refused", plan, lines: plan.lines };
+  const found = { plan, survivor, backup, lines: plan.lines };
+  if (plan.refusal !== undefined) return { outcome: "refused", ...found };
 
   // An earlier request may have seen a cluster that an outage of the witness hides now.
   const earlier = await readRequest(ports.disk, survivor.dataDir);
@@ -125,5 +131,5 @@ async function assess(ports: RequestPorts, { survivor, acceptsLoss, isDrill, bac
     stoppedTokens: witness instanceof Error ? undefined : witness?.stoppedTokens,
     rivals,
   };
-  return { outcome: "planned", plan, lines: plan.lines, request };
+  return { outcome: "planned", ...found, request };
 }

@@ -65,14 +65,29 @@ export async function readSurvivor(
   const isQuarantined = (await disk.stat(paths.quarantine)) !== undefined;
   const backend = ports.openBackend(paths.store);
   try {
-    const end = followLog(backend, { raftLog, memberId });
+    const found = survivorIn(backend, { raftLog, identity: { memberId, clusterId }, directories: { dataDir, walDir } });
     const { timeline } = readTimelineRecord(V2Store.open({ backend }));
-    const isInEveryMajority = end.isInEveryMajority && !isEndLost;
-    const revision = readRevision(backend);
-    return { ...end, dataDir, walDir, memberId, clusterId, revision, timeline, isInEveryMajority, isQuarantined };
+    return { ...found, timeline, isQuarantined, isInEveryMajority: found.isInEveryMajority && !isEndLost };
   } finally {
     await backend.close();
   }
+}
+
+/** Returns the state in an open store and log, without its timeline, which takes reading the whole v2 tree. */
+export function survivorIn(
+  backend: Backend,
+  { raftLog, identity, directories }: { raftLog: MemoryStorage; identity: Identity; directories: Directories },
+): Survivor {
+  const { dataDir, walDir } = directories;
+  const end = followLog(backend, { raftLog, memberId: identity.memberId });
+  const revision = readRevision(backend);
+  return { ...end, ...identity, dataDir, walDir, revision, timeline: undefined, isQuarantined: false };
+}
+
+/** Returns the timeline that a member has last written or followed, unless a quorum recovery has ended it since. */
+export function currentTimelineIn(backend: Backend, { membership }: Survivor): string | undefined {
+  const { timeline, generationIndex = 0 } = readTimelineRecord(V2Store.open({ backend }));
+  return generationIndex < (membership.generations.at(-1)?.index ?? 0) ? undefined : timeline;
 }
 
 /** Returns the last revision in a store. It bisects, because a backend cannot be read backwards. */

@@ -18,7 +18,7 @@ const reason = `a cluster with another history may be serving, until the old wit
 interface PauseParts {
   /** The takeovers that the data directory had at the start. */
   readonly takeovers: readonly FenceAddress[];
-  readonly oldWitnesses: Pick<OldWitnesses, "claimStateOf">;
+  readonly oldWitnesses: Pick<OldWitnesses, "confirmationOf">;
 }
 
 /** One member's part in the pause. A takeover is over when a member has had a leader, and has found the claim, for `signOfLifeMs`. */
@@ -88,7 +88,7 @@ export class WritePause implements Service {
     const nowMs = ports.clock.nowMs();
     const key = keyOf(takeover);
 
-    const state = leaderId === 0n ? "unconfirmed" : this.#oldWitnesses.claimStateOf(takeover.id);
+    const state = leaderId === 0n ? "unconfirmed" : this.#oldWitnesses.confirmationOf(takeover.id);
     const sinceMs = state === "unconfirmed" ? nowMs : (this.#unconfirmedMs.get(key) ?? nowMs);
     this.#unconfirmedMs.set(key, sinceMs);
 

@@ -6,9 +6,10 @@
  */
 
 import { pathsInMember } from "../../member/index.ts";
-import { type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
+import { type Clock, type Disk, readTextFile, replaceTextFile } from "../../ports/index.ts";
 import { formatId } from "../../state/membership/index.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
+import { signOfLifeMs } from "./witness-timing.ts";
 
 /** The member's current and next token; the store holds one of the two. An empty token stands for a missing object. */
 interface Tokens {
@@ -25,6 +26,28 @@ const roundsMax = 4;
 /** Returns the path of a member's token file, given the folder `member` of its data directory. */
 export function tokenPathIn(memberDir: string): string {
   return pathsInMember(memberDir).witnessToken;
+}
+
+/** Returns the stored token of the member of `place`, or "" if it has written none. */
+export async function readToken(place: WitnessPlace): Promise<string> {
+  const stored = await place.store.read(objectName(place, "token"));
+  return new TextDecoder().decode(stored?.bytes);
+}
+
+/** Finds out from a member's token whether another process runs that member. Begin a new watch after a failure. */
+export class OriginalWatch {
+  /** The first token that was read, and the time from which an unchanged token shows that the original is stopped. */
+  #first: { readonly token: string; readonly stoppedAtMs: number } | undefined;
+
+  /** Reads the token of the member of `place` again. Rejects if the store fails. */
+  async poll(place: WitnessPlace, clock: Clock): Promise<{ state: "running" | "stopped" | "unknown"; token: string }> {
+    const startedMs = clock.nowMs();
+    const token = await readToken(place);
+    this.#first ??= { token, stoppedAtMs: clock.nowMs() + signOfLifeMs };
+
+    if (token !== this.#first.token) return { state: "running", token };
+    return { state: startedMs >= this.#first.stoppedAtMs ? "stopped" : "unknown", token };
+  }
 }
 
 /** Renews and verifies one member's token in one witness store. */
@@ -65,6 +88,11 @@ export class CloneGuard {
       if (isStored && next === drawn) return;
     }
     throw new WitnessError("contended", `${store.url} rejected every write of ${this.#name}`);
+  }
+
+  /** Takes a token in the store for this data directory's own, so that the next renewal replaces it. */
+  adopt(token: string): void {
+    this.#tokens = { held: token, next: undefined };
   }
 
   /** Rejects with the `WitnessError` `cloned` if the store's token is unknown. Writes nothing. */

@@ -157,12 +157,13 @@ export class HolderGuard {
   }
 
   #judgeSelf(record: WitnessRecord, { isCopy }: { readonly isCopy: boolean }): void {
-    const { memberId, term, leaderId, isLeader, events } = this.#member;
+    const { memberId, term, leaderId, isLeader, events, options } = this.#member;
     const wasOutdated = this.#standing === "outdated";
 
     // A member persists its term before it writes the record, so a higher term in the record means that this data directory is
-    // outdated.
-    const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term);
+    // outdated. A resumption has given up the writes of any earlier hold that no voter had.
+    const isGivenUp = record.term < (options.resumption?.term ?? 0);
+    const isOutdated = this.#isHeldBy(record, memberId) && (isCopy || record.term > term) && !isGivenUp;
     this.#standing = isOutdated ? "outdated" : "current";
 
     // Report only after two consecutive reads find this member outdated, because one read may be cached. Do not report while another
@@ -171,8 +172,8 @@ export class HolderGuard {
     this.#report(
       `member ${this.#nameOf(memberId)} has committed alone, and this data directory is an older copy of its data`,
     );
-    const loses = "the writes that only this member has; it cannot join before a quorum recovery on another member";
-    events.superseded.emit({ code: "reverted-holder", reason: this.#problem, loses, mayKeepData: false });
+    const loses = "any write that only this member has";
+    events.superseded.emit({ code: "reverted-holder", reason: this.#problem, loses, mayKeepData: true });
   }
 
   /**

@@ -1,4 +1,4 @@
-export { tokenPathIn } from "./clone-guard.ts";
+export { OriginalWatch, readToken, tokenPathIn } from "./clone-guard.ts";
 export {
   type FenceAddress,
   FenceMemory,
@@ -14,9 +14,9 @@ export { trackForcedReplay } from "./forced-replay.ts";
 export { changeUnlessDegraded } from "./old-witness-change.ts";
 export { probeStore } from "./probe-store.ts";
 export { Witness, type WitnessOptions } from "./witness.ts";
-export { type Claim, checkClaim, showSignOfLife, writeClaim } from "./witness-claim.ts";
+export { type Claim, type ClaimState, checkClaim, claimStateOf, showSignOfLife, writeClaim } from "./witness-claim.ts";
 export { witnessExtension } from "./witness-extension.ts";
-export { decodeRecord, nonceLimit, readToken, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
+export { decodeRecord, nonceLimit, type WitnessEvidence, WitnessFence } from "./witness-fence.ts";
 export { folderOf, type WitnessPlace } from "./witness-place.ts";
 export { assessWitness, degradedRisk } from "./witness-status.ts";
 export { checkIntervalMs, signOfLifeMs } from "./witness-timing.ts";

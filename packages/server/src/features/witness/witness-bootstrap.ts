@@ -1,4 +1,4 @@
-/** Sets the witness from `--witness-url` on a cluster that has never had one. */
+/** Sets the witness from `--witness-url` on a cluster that has never had one, or the one that follows a recovery. */
 import type { Member } from "../../member/index.ts";
 import type { WitnessSetting } from "../../state/membership/index.ts";
 import { WitnessError } from "./witness-place.ts";
@@ -8,8 +8,8 @@ const retryMs = 2_000;
 const followerDelayMs = 10_000;
 
 /**
- * Keeps trying to set the witness of `--witness-url` until the cluster has had a witness, or the store proves unsafe.
- * Every attempt uses the same witness ID, so failures leave at most one folder behind.
+ * Keeps trying to set a witness until the cluster has had one, apart from one that a recovery renews, or until the store
+ * proves unsafe. Every attempt uses the same witness ID, so failures leave at most one folder behind.
  */
 export class WitnessBootstrap {
   /** Why `--witness-url` has not taken effect; empty once the cluster has had a witness. */
@@ -28,10 +28,13 @@ export class WitnessBootstrap {
 
   /** Starts an attempt to set the witness, if one is due. */
   tick(): void {
-    const { ports, membership, leaderId, isLeader } = this.#member;
+    const { ports, membership, leaderId, isLeader, options } = this.#member;
     if (this.problem === "") return;
-    if (membership.hadWitness) return this.#finish();
+    const renewed = options.recovery?.renewedWitness;
+    if (renewed === undefined && membership.hadWitness) return this.#finish();
     if (leaderId === 0n) return;
+    if (membership.witness !== undefined && membership.witness.id !== renewed?.id) return this.#finish();
+
     const nowMs = ports.clock.nowMs();
     this.#dueMs ??= nowMs;
     if (nowMs < this.#dueMs + (isLeader ? 0 : followerDelayMs)) return;

@@ -3,8 +3,8 @@
  * while the member's token shows that the member is not a clone.
  */
 import { assert } from "../../lib/assert.ts";
-import type { Disk } from "../../ports/index.ts";
-import { CloneGuard } from "./clone-guard.ts";
+import type { Clock, Disk } from "../../ports/index.ts";
+import { CloneGuard, OriginalWatch } from "./clone-guard.ts";
 import { probeStore } from "./probe-store.ts";
 import { isOutdatedCopy } from "./witness-fence.ts";
 import { WitnessError, type WitnessPlace } from "./witness-place.ts";
@@ -20,6 +20,8 @@ export class WitnessClient {
   #checking: Promise<Uint8Array> | undefined;
   /** The result of `probeStore`. A store that failed is never probed again, because a store with a race condition sometimes passes. */
   #probe: "due" | "passed" | WitnessError = "due";
+  /** The watch of a token that was outdated from the first check on; undefined once this process has renewed it. */
+  #original: OriginalWatch | undefined = new OriginalWatch();
 
   /** `tokenFile` is the local file in which this member stores its witness token. */
   constructor(place: WitnessPlace, tokenFile: { readonly disk: Disk; readonly path: string }) {
@@ -50,6 +52,16 @@ export class WitnessClient {
     return { payload, isCopy };
   }
 
+  /**
+   * Makes the next check replace a token that is newer than the data directory, once no other process has renewed it for
+   * `signOfLifeMs`. Resolves with whether it does. Call it repeatedly, and only while the member has all committed entries.
+   */
+  async reclaimToken(clock: Clock): Promise<boolean> {
+    const found = await this.#original?.poll(this.#place, clock);
+    if (found?.state === "stopped") this.#guard.adopt(found.token);
+    return found?.state === "stopped";
+  }
+
   /** Updates the witness record with `step`, after checking that the store is safe to use. See `WitnessRecord.update`. */
   async update(step: RecordStep): Promise<Uint8Array> {
     await (this.#probe === "passed" ? this.#guard.verify() : this.check());
@@ -67,8 +79,13 @@ export class WitnessClient {
     if (this.#probe instanceof WitnessError) throw this.#probe;
     // Read the record first, then renew the token, then probe. That way nothing is written to a folder that is not mounted, and a
     // cloned member does not disturb the original member's probe.
-    const payload = await this.#read();
+    const payload = await this.#read().catch((error: Error) => {
+      // The original could not renew its token during an outage either.
+      this.#original &&= new OriginalWatch();
+      throw error;
+    });
     await this.#guard.renew();
+    this.#original = undefined;
     onRehearsed();
 
     if (this.#probe === "passed") return payload;

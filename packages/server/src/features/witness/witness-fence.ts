@@ -17,7 +17,7 @@ import type { Member } from "../../member/index.ts";
 import { DiskError } from "../../ports/index.ts";
 import { type FenceOwner, formatId } from "../../state/membership/index.ts";
 import { useLoss } from "./accepted-loss.ts";
-import { CloneGuard, tokenPathIn } from "./clone-guard.ts";
+import { CloneGuard, readToken, tokenPathIn } from "./clone-guard.ts";
 import { fenceText, type MemberFolder, readOwnFences, writeOwnFences } from "./fence-files.ts";
 import { objectName, WitnessError, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
@@ -128,12 +128,6 @@ function fenceCount(record: State | undefined): number {
 /** Returns whether a fence is one that `nextFence` has made for this owner. */
 export function isOwnedBy({ writer, sequence }: State, { survivorId, nonce }: FenceOwner): boolean {
   return writer === survivorId && sequence % nonceLimit === nonce;
-}
-
-/** Returns the stored token of the member of `place`, or "" if it has written none. */
-export async function readToken(place: WitnessPlace): Promise<string> {
-  const stored = await place.store.read(objectName(place, "token"));
-  return new TextDecoder().decode(stored?.bytes);
 }
 
 /** Returns whether the old members go on in spite of `fence`. Rejects if the store fails. */

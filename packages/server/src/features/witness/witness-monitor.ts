@@ -6,7 +6,7 @@
 
 import { decodeWitnessRecord, isFenced, type WitnessRecord } from "@etcd-ts/raft";
 import { AssertionError, assert } from "../../lib/assert.ts";
-import { type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
+import { catchUp, type Member, memberPaths, type WitnessLink } from "../../member/index.ts";
 import type { WitnessStore } from "../../ports/index.ts";
 import { formatId, type WitnessSetting } from "../../state/membership/index.ts";
 import { checkedStep } from "./checked-step.ts";
@@ -15,8 +15,8 @@ import { FenceMemory } from "./fence-files.ts";
 import { StoreComparison } from "./store-comparison.ts";
 import { WitnessClient } from "./witness-client.ts";
 import { survivorName } from "./witness-fence.ts";
-import { connectedVoters } from "./witness-peers.ts";
-import type { WitnessPlace } from "./witness-place.ts";
+import { connectedVoters, isMajorityConnected } from "./witness-peers.ts";
+import { WitnessError, type WitnessPlace } from "./witness-place.ts";
 import type { RecordStep } from "./witness-record.ts";
 import { checkIntervalMs } from "./witness-timing.ts";
 
@@ -67,6 +67,8 @@ export class WitnessMonitor {
   /** Whether the member could read and write the store in its last check. */
   #isAccessible = false;
   #hasPassed = false;
+  /** Whether the last check has found a token that this data directory does not know. */
+  #isOutdated = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #checking: Promise<void> | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
@@ -112,6 +114,7 @@ export class WitnessMonitor {
       .catch((error: Error) => {
         if (error instanceof AssertionError) this.#member.fail(error);
         this.#isAccessible = false;
+        this.#isOutdated = error instanceof WitnessError && error.failure === "cloned";
         return error.message;
       })
       .then((problem) => this.#checked(problem));
@@ -179,6 +182,8 @@ export class WitnessMonitor {
     this.#isHoldUnchecked = false;
     const { clock } = this.#member.ports;
     const { client, comparison } = await this.#connect();
+    if (this.#isOutdated) await this.#reclaimToken(client);
+    this.#isOutdated = false;
     const before = { role: this.#link.role, term: this.#member.term };
 
     const startedMs = clock.nowMs();
@@ -193,6 +198,15 @@ export class WitnessMonitor {
 
     await comparison.compare();
     return comparison.problem ?? (recordProblem || (rehearsalMs > rehearsalMsMax ? slowProblem : ""));
+  }
+
+  /** Lets a member that was restored use the witness again, once a majority has confirmed that it has caught up. */
+  async #reclaimToken(client: WitnessClient): Promise<void> {
+    const member = this.#member;
+    const { clock, log } = member.ports;
+    if (member.leaderId === 0n || !isMajorityConnected(member) || (await catchUp(member)) !== undefined) return;
+
+    if (await client.reclaimToken(clock)) log.info("replacing the witness token of an earlier run of this member");
   }
 
   /** Returns the problem with the record that was just read, or "" if none. `role` and `term` are the member's from before the read. */

@@ -73,9 +73,11 @@ export class Witness implements Service {
     this.#isForcing = trackForcedReplay(member);
     this.#handover = new WitnessHandover(member);
     this.#readiness = new WitnessReadiness(member);
-    if (url !== undefined)
-      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(url), async (setting) => {
-        await this.#set(setting, { onlyFirst: true });
+    const renewed = member.options.recovery?.renewedWitness;
+    const firstUrl = renewed?.url ?? url;
+    if (firstUrl !== undefined)
+      this.#bootstrap = new WitnessBootstrap(member, this.#newSetting(firstUrl), async (setting) => {
+        await this.#set(setting, { onlyFirst: renewed === undefined });
       });
     this.#link?.connect(
       async ({ id }, step) => {

@@ -53,10 +53,7 @@ export interface ForcedStart {
   readonly log: Logger;
 }
 
-/** Thrown when `--force-new-cluster` is used on a member whose log records its own removal. */
-export class RemovedMemberError extends Error {}
-
-/** Converts the stored state into a single-member cluster. If this member was removed, throws `RemovedMemberError` and writes nothing. */
+/** Converts the stored state into a single-member cluster. If this member was removed, throws and writes nothing. */
 export async function forceNewCluster(start: ForcedStart): Promise<void> {
   const { raftLog, identity, wal } = start.storage;
   const known = committedGroup(start);
@@ -179,7 +176,7 @@ function changesTo({ storage, members, peerUrls, terms }: ForcedStart, { standin
   const self = storage.identity.memberId;
   const standing = standings.get(self);
   if (standing === "removed") {
-    throw new RemovedMemberError(
+    throw new Error(
       `--force-new-cluster: member ${formatId(self)} does not belong to the cluster in its data directory`,
     );
   }

@@ -3,8 +3,8 @@
  * consistency, and starts the Raft core. On failure it closes what it opened.
  */
 
-import type { PeerNetwork } from "../../ports/index.ts";
-import { formatId, type Membership } from "../../state/membership/index.ts";
+import type { Backend, PeerNetwork } from "../../ports/index.ts";
+import { formatId } from "../../state/membership/index.ts";
 import type { CreateMember } from "../create-member.ts";
 import { checkBeforeServing } from "../integrity/initial-check.ts";
 import { PeerHashes } from "../integrity/peer-hashes.ts";
@@ -31,31 +31,28 @@ export interface MemberCallbacks {
   onFatal(error: Error): void;
   /** Called when the member was removed from the cluster. The caller must stop it. */
   onRemoved(): void;
-  /** Finds the cluster to bootstrap or join. If set, it is used instead of `--initial-cluster` and discovery. */
-  readonly planner?: StartPlanner;
-  /** Called once the WAL is open, before `planner.opened`. `raftLog` is the live log, which keeps changing while the member runs. */
-  onLogOpened?(storage: Pick<MemberStorage, "identity" | "raftLog">): void;
-  /** Called once the store is open, before the member runs. A rejection fails the start. */
-  onStoreOpened?(identity: Identity, membership: Membership, appliedIndex: number): Promise<void>;
 }
 
-/**
- * Determines the cluster that a new member bootstraps or joins. Its methods run under the lock of the data directory; a rejection
- * fails the start.
- */
-export interface StartPlanner {
-  /** Returns the identity for a new WAL. */
-  create(): Promise<Identity>;
-  /** Called once the WAL is open, before the member uses it. Returns the plan if and only if the log is empty. */
-  opened(identity: Identity, isFresh: boolean): Promise<StartPlan | undefined>;
+/** A locked data directory whose WAL is open. Pass it to `startRaftMember` or to `closeDirectory`. */
+export interface OpenDirectory {
+  readonly storage: MemberStorage;
+  /** The cluster to bootstrap or join while the log is empty. Default: that of `--initial-cluster` or discovery. */
+  readonly plan?: StartPlan | undefined;
+  /** The store, if the caller has opened it. */
+  readonly backend?: Backend | undefined;
 }
 
-/** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
-export async function startRaftMember<Created extends Member>(
-  ports: MemberPorts & LocalPorts,
+/** The callbacks of a Raft member, and its data directory if the caller has opened that to examine it. */
+export interface RaftStart extends MemberCallbacks {
+  readonly directory?: OpenDirectory | undefined;
+}
+
+/** Locks the data directory and opens its WAL. If there is none, creates one for the plan that `planNew` returns. */
+export async function openDirectory(
+  ports: MemberPorts,
   options: MemberOptions,
-  { create, planner, ...events }: MemberCallbacks & { readonly create: CreateMember<Created> },
-): Promise<Created> {
+  planNew = () => planStart(ports, options, { resuming: false }),
+): Promise<OpenDirectory> {
   await refuseIncomplete(ports.disk, options.dataDir);
 
   // As in etcd, a restarted member reads its cluster from disk and ignores the bootstrap flags.
@@ -63,29 +60,47 @@ export async function startRaftMember<Created extends Member>(
   const storage = await openStorage(ports, options, async () => {
     await refuseStoreWithoutLog(ports, options);
     await refuseDatabaseWithoutLog(ports, options);
-    if (planner !== undefined) return planner.create();
-    plan = await planStart(ports, options, { resuming: false });
+    plan = await planNew();
     return plan.identity;
   });
 
+  // A restore may have begun while this process waited for the lock.
+  await refuseIncomplete(ports.disk, options.dataDir).catch(async (error: Error) => {
+    await closeDirectory({ storage });
+    throw error;
+  });
+  return { storage, plan };
+}
+
+/** Closes and unlocks a data directory on which no member runs. */
+export async function closeDirectory({ storage, backend }: OpenDirectory): Promise<void> {
+  await backend?.close();
+  await storage.wal.close();
+  await storage.lock.release();
+}
+
+/** Starts a member on Raft. Resolves once it is running, without waiting for a leader (see `Member.published`). */
+export async function startRaftMember<Created extends Member>(
+  ports: MemberPorts & LocalPorts,
+  options: MemberOptions,
+  { create, directory, ...events }: RaftStart & { readonly create: CreateMember<Created> },
+): Promise<Created> {
+  const { storage, backend, plan: given } = directory ?? (await openDirectory(ports, options));
+
   let network: PeerNetwork | undefined;
   try {
-    // A restore may have begun while this process waited for the lock.
-    await refuseIncomplete(ports.disk, options.dataDir);
-    events.onLogOpened?.(storage);
-    if (planner !== undefined) plan = await planner.opened(storage.identity, storage.fresh);
-    else if (storage.fresh) plan ??= await resumeStart(ports, options, storage);
-    else if (ports.discovery?.kind === "join") ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
+    const plan = storage.fresh ? (given ?? (await resumeStart(ports, options, storage))) : undefined;
+    if (!storage.fresh && ports.discovery?.kind === "join")
+      ports.log.warn(ignoredDiscovery, { "data-dir": options.dataDir });
 
     const { version, advertisePeerUrls } = options;
     network = ports.openNetwork({ ...storage.identity, version, advertisePeerUrls });
-    const member = await openMember({ ports, options, events, storage, network, plan }, create);
+    const member = await openMember({ ports, options, events, storage, network, plan, backend }, create);
     member.run();
     return member;
   } catch (error) {
     await network?.close();
-    await storage.wal.close();
-    await storage.lock.release();
+    await closeDirectory({ storage });
     throw error;
   }
 }
@@ -116,6 +131,7 @@ interface Opening {
   readonly network: PeerNetwork;
   /** The bootstrap or join plan; set only on a member's first start. */
   readonly plan: StartPlan | undefined;
+  readonly backend?: Backend | undefined;
 }
 
 type Forcing = Pick<Opening, "ports" | "options"> & { readonly state: MemberState };
@@ -126,7 +142,7 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
   const { store, snapshots: dir } = memberPaths(options);
 
   // Finish an interrupted snapshot installation first: the later steps read the store that it leaves.
-  let backend = ports.openBackend(store);
+  let backend = opening.backend ?? ports.openBackend(store);
   const inbox = new SnapshotInbox({ ...ports, dir, replacements: backend.replacements });
   await inbox.complete(opening.storage.snapshot, backend);
 
@@ -149,7 +165,6 @@ async function openMember<Created extends Member>(opening: Opening, create: Crea
     await alignLog({ ports, options, storage, state });
     checkStoreBehindLog(storage.raftLog, state.store.appliedIndex, store);
     await removeStaleDatabases({ ports, options, storage, backend });
-    await events.onStoreOpened?.(storage.identity, state.membership, state.store.appliedIndex);
     await forceIfRequested(storage, { ports, options, state });
     await compareData({ ports, options, storage, network, state });
   } catch (error) {

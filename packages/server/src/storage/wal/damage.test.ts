@@ -106,3 +106,29 @@ test("a log that ends before its sync mark is short only if nothing follows its 
   await opened.wal.close();
   assert.deepEqual(opened.entries, [entryOf(1)]);
 });
+
+test("a flipped bit in the last synced record never passes for a short log, even if the record has a sector of zeros", async () => {
+  const fakes = walFakes();
+  const options = { segmentSizeBytes: 4_096, acceptsShortWal: true };
+  const last = { ...entryOf(2), data: new Uint8Array(1_100).fill(7, 1_090) };
+  const wal = await createWal(fakes, options);
+  await appended(wal, { entries: [entryOf(1)] });
+  const start = fakes.disk.contents(path).findLastIndex((byte) => byte !== 0) + 1;
+  await appended(wal, { entries: [last] });
+  await wal.close();
+  const whole = fakes.disk.contents(path).slice();
+  const end = whole.findLastIndex((byte) => byte !== 0) + 1;
+
+  // Flip every bit of the record's header and fields, and one of each later byte.
+  for (let bit = start * 8; bit < end * 8; bit += bit < (start + 40) * 8 ? 1 : 9) {
+    const damaged = whole.slice();
+    damaged[bit >>> 3]! ^= 1 << (bit & 7);
+    fakes.disk.place(path, damaged);
+
+    const opened = await openWal(fakes, options).catch((error: Error) =>
+      assert.equal(error.name, "WalCorruptionError"),
+    );
+    await opened?.wal.close();
+    if (opened) assert.deepEqual(opened.entries, [entryOf(1), last], `bit ${bit}`);
+  }
+});

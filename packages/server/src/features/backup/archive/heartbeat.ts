@@ -52,9 +52,11 @@ export interface Heartbeat {
   /** An ID of the uploader's run, which changes whenever a member starts to upload. */
   readonly incarnation: string;
   /**
-   * Where the uploader runs, as `host:/data/dir`, for operators only. Undefined if it is unknown, as up to release 1.2.
+   * Where the uploader runs, as `host:/data/dir`, and the `addressHash` of its advertised peer URLs in hexadecimal. Both
+   * are undefined up to release 1.2.
    */
   readonly uploader?: string | undefined;
+  readonly address?: string | undefined;
   /**
    * The index and fingerprint of the last entry that the uploader applied. A member compares them with its log to recognize its
    * own history. The fingerprint is empty if it is unknown.

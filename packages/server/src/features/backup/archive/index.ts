@@ -33,6 +33,7 @@ export {
   HeartbeatWatcher,
   heartbeatPeriodMs,
   isHeartbeatName,
+  newestHeartbeat,
   pruneHeartbeats,
   quietIntervals,
   type TimelineHeader,
@@ -48,6 +49,7 @@ export {
   standingOf,
   type TimelineOverview,
   type TimelineStanding,
+  timelineToRestore,
   whyNotDefault,
 } from "./lineage.ts";
 export { type ArchiveTarget, isPruned, locateTarget, type RestorePlan } from "./locate-target.ts";

@@ -149,6 +149,11 @@ export function whyNotDefault(one: TimelineOverview, all: readonly TimelineOverv
   );
 }
 
+/** Returns the timeline that a text of `whyNotDefault` advises to restore, if any. Heartbeats carry only that text. */
+export function timelineToRestore(problem: string): string | undefined {
+  return /This timeline began empty, and (\S+) has data/.exec(problem)?.[1];
+}
+
 /**
  * Returns whether a cluster was bootstrapped without data although the archive had a history, which `other` holds or
  * continues. That happens when the machines of a lost cluster are provisioned again before anybody has restored.

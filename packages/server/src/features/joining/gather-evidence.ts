@@ -1,0 +1,91 @@
+/**
+ * The second step of a start: asks the peers, the old witnesses and the backup about an inspected data directory. It asks
+ * only what can change the decision, so a member without `--join`, a backup or a new address starts at once.
+ */
+import { within } from "../../lib/wait.ts";
+import type { MemberPorts } from "../../member/index.ts";
+import type { PeerClient } from "../../ports/index.ts";
+import { type ForcedStartPorts, findSupersessions, firstInForce, readLastUpload } from "../recovery/index.ts";
+import type { Callers } from "./callers.ts";
+import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "./decide-restart.ts";
+import { copyOfSurvivor } from "./describe-copy.ts";
+import type { JoinConfig } from "./first-start.ts";
+import type { Inspection } from "./inspect-directory.ts";
+import { surveyMs } from "./joining-timing.ts";
+import { type Requester, type StatusResponse, surveyPeers } from "./protocol.ts";
+import { findRival } from "./rival-cluster.ts";
+import { type Quarantine, rivalQuarantine } from "./wait-causes.ts";
+
+/** The interfaces of the starting server, and the kind of its start. */
+export interface Gathering {
+  readonly ports: MemberPorts & ForcedStartPorts;
+  /** The client for status requests. It must have a short timeout. */
+  readonly client: PeerClient;
+  readonly callers: Callers;
+  /** The value of `--join`; undefined without it, and if the start must not ask the peers there. */
+  readonly join: JoinConfig | undefined;
+  /** `forced` is an operator's decision, on any copy of the data. `resumed` follows a wait that has compared the copies. */
+  readonly start: "plain" | "forced" | "resumed";
+}
+
+/** Returns the evidence about a data directory. It writes nothing. */
+export async function gatherEvidence(
+  inspection: Inspection,
+  gathering: Gathering,
+): Promise<Omit<RestartEvidence, "wasUnlisted">> {
+  const { join, start } = gathering;
+  const facts = start === "forced" ? { ...inspection, members: [] } : inspection;
+  const ask = (urls: readonly string[], requester: Requester) => {
+    const others = [...new Set(urls)].filter((url) => !facts.self.peerUrls.includes(url));
+    return surveyPeers(gathering.client, { urls: others, requester });
+  };
+
+  // After machines were replaced, `--join` may omit the survivor of a quorum recovery, so ask the member list too.
+  const requester = { id: facts.self.id, clusterId: facts.clusterId };
+  const memberUrls = facts.members.flatMap(({ peerUrls }) => peerUrls);
+  const unlisted = join === undefined ? [] : memberUrls.filter((url) => !join.urls.includes(url));
+  const [listed, known, superseded, backup] = await Promise.all([
+    ask(join?.urls ?? [], requester),
+    ask(hasLeftPeers(facts) ? memberUrls : unlisted, requester),
+    start === "forced" ? undefined : findOtherHistory(inspection, gathering),
+    start === "plain"
+      ? findLaterBackup(inspection, { ...gathering, ask: () => ask(memberUrls, { wantsCopy: true }) })
+      : undefined,
+  ]);
+
+  const recorded = listed.flatMap(({ status }) => (status?.clusterId === facts.clusterId ? status.requesterUrls : []));
+  const atRecorded = await ask(recorded, {});
+  return { ...facts, join, acceptsShortLog: start !== "plain", listed, known, atRecorded, superseded, backup };
+}
+
+/** Returns the quarantine that an old witness calls for, or a cluster beside which this member was restored alone. */
+async function findOtherHistory(inspection: Inspection, gathering: Gathering): Promise<Quarantine | undefined> {
+  const { survivor, directory, self, clusterId, placement, incarnations } = inspection;
+  const { ports, client, callers, join } = gathering;
+
+  const superseded =
+    survivor && (await firstInForce(await findSupersessions(ports, survivor), { ...ports, directories: survivor }));
+  if (superseded !== undefined) return superseded.stop;
+
+  // Only with `--join`, because listening for callers would delay the first start of every restored member.
+  const voters = survivor?.membership.voters ?? directory.storage.raftLog.initialState().confState.voters;
+  const isRestored = incarnations.own === undefined && placement === undefined;
+  if (!isRestored || voters.length !== 1 || join === undefined) return undefined;
+
+  await callers.listen();
+  const ignoredIds = [clusterId, ...incarnations.ignoredClusters];
+  const urls = [...new Set([...join.urls, ...callers.urlsOutside(ignoredIds)])];
+  const rival = await findRival(client, { urls, voters: [self], ignoredIds, isLoneBootstrap: false });
+  return rival && rivalQuarantine(rival);
+}
+
+async function findLaterBackup(
+  { survivor, notes }: Inspection,
+  { ports: { backup, clock }, ask }: Gathering & { ask(): Promise<StatusResponse[]> },
+): Promise<LaterBackup | undefined> {
+  if (backup === undefined || survivor?.timeline === undefined) return undefined;
+
+  const upload = await within(clock, surveyMs, readLastUpload(backup.store, survivor.timeline)).catch(() => undefined);
+  if (upload === undefined || upload.index <= survivor.index) return undefined;
+  return { ...upload, ownUploader: backup.uploader, own: copyOfSurvivor(survivor, notes), responses: await ask() };
+}
