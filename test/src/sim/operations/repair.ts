@@ -61,6 +61,8 @@ async function followManual(world: OperationsWorld, findings: string): Promise<v
     return void (await takeFirstChoice(world, world.pick(machines)));
   }
 
+  if (leaders.length === 0) await keepWaitingSide(world);
+
   const leader = leaders.length > 0 ? world.pick(leaders) : undefined;
   if (leader?.member === undefined) return;
   if (findings.includes("stop the members of the wrong one")) return chooseSide(world, leader);
@@ -98,6 +100,20 @@ async function chooseSide(world: OperationsWorld, leader: Machine): Promise<void
 
   for (const machine of losers) machine.stop();
   for (const machine of losers) await replaceMember(world, machine);
+}
+
+/** Gives up a member of a history without a leader, if `etcdutl recover` asks to stop it before a waiting one is kept. */
+async function keepWaitingSide(world: OperationsWorld): Promise<void> {
+  for (const machine of world.machines.filter(({ process }) => process?.waiting?.directories !== undefined)) {
+    const listing = await world.finish(runRecover(world, { machine })).catch(() => "");
+    const url = /--keep this\n.*\n +Only if the cluster at (\S+) is stopped/.exec(listing)?.[1];
+    const rival = world.machines.find(({ peerUrl }) => peerUrl === url);
+    if (rival === undefined || world.leaders.length > 0) continue;
+
+    world.excuses.count("manual choice between two sides");
+    await replaceMember(world, rival);
+    return;
+  }
 }
 
 /** Runs `etcdutl snapshot set-default` for the leader's timeline. */

@@ -122,6 +122,10 @@ test("keeping the data restarts a majority, and recovers a minority", () => {
   const diverged = waitOf({ quarantine: { ...quarantine, code: "diverged" } });
   assert.match(diverged.choices.find(({ keep }) => keep === "this")!.condition, /it has more/);
   assert.match(keeping([peer(copy("3", "3:9,3:9", { generation: "g" }), { isLeader: true })]).condition, /m3.*stopped/);
+
+  const recovered = copy("3", "3:9,3:9", { generation: "a.5.2.5.unknown.3.1" });
+  assert.match(keeping([second, peer(recovered, { state: "member" })]).condition, /m3.*stopped/);
+  assert.equal(keeping([second, peer(recovered, { state: "waiting" })]).condition, "");
 });
 
 test("a copy survives its JSON form, and a malformed one is ignored", () => {

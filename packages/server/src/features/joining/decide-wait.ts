@@ -10,6 +10,7 @@
  */
 import { assert } from "../../lib/assert.ts";
 import type { Resumption } from "../../member/index.ts";
+import { generationsBeyond, parseLineage } from "../../state/membership/index.ts";
 import type { BackupEnd } from "../recovery/index.ts";
 import { hasMoved } from "./addresses.ts";
 import { type Choice, type Comparison, type History, type Keep, mergeHistories } from "./choices.ts";
@@ -178,7 +179,10 @@ function wait(evidence: WaitEvidence, detail?: string): Wait {
   const isEvident = leaderToJoin(evidence) !== undefined || seesLeader || quarantine.code === "removed";
 
   // The first choice is the one to advise: joining a leader, or else whatever can succeed now and keeps the most.
-  const rank = ({ keep, condition }: Choice) => (isEvident && keep === "cluster" ? -1 : Number(condition !== ""));
+  const rank = ({ keep, condition }: Choice) => {
+    if (keep === "copy") return 2;
+    return isEvident && keep === "cluster" ? -1 : Number(condition !== "");
+  };
   const choices = choicesOf(evidence).sort((left, right) => rank(left) - rank(right));
 
   const reason = detail === undefined ? quarantine.reason : `${quarantine.reason}; ${detail}`;
@@ -239,12 +243,22 @@ function obstacleToKeeping(
 
   // Beside a leader with another history, the member would only wait again. Beside any leader, a recovery is canceled.
   const leader = responses.find((one) => one.status?.isLeader === true && !(restarts && sharesHistory(one)));
-  if (leader !== undefined) return `the cluster at ${leader.url} is stopped`;
+  const remover = restarts ? responses.find((one) => runsAfterRecovery(one, own)) : undefined;
+  const other = leader ?? remover;
+  if (other !== undefined) return `the cluster at ${other.url} is stopped`;
   if (isOriginalRunning(own, responses)) return "the other process of this member is stopped for good";
 
   const isAhead = (one: StatusResponse) => sharesHistory(one) && (one.status?.copy?.revision ?? 0) > own.revision;
   const ahead = restarts ? undefined : responses.find(isAhead);
   return ahead === undefined ? "" : `the member at ${ahead.url} is stopped; it has more, so rather keep its data`;
+}
+
+/** Returns whether a running member descends from a recovery that `own` has missed. Even without a leader, it stops `own`. */
+function runsAfterRecovery({ status }: StatusResponse, own: DataCopy): boolean {
+  if (status?.state !== "member" || status.copy?.clusterId !== own.clusterId) return false;
+
+  const theirs = parseLineage(status.copy.generation) ?? [];
+  return generationsBeyond(theirs, parseLineage(own.generation) ?? []).length > 0;
 }
 
 /** A copy at another address always finds its original's leader, but is meant to join it only if `--join` says so. */

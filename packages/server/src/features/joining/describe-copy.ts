@@ -11,7 +11,7 @@ import { readLastWrite } from "./last-write.ts";
 import { positionAt, termStartsUpTo } from "./log-summary.ts";
 import { readTermSamples } from "./term-samples.ts";
 
-/** What a member has noted about its log in files of its own: the text of the term samples, and the time of the last write. */
+/** The notes that a member keeps beside its log: the text of the term samples, and the time of the last write. */
 export interface StoredNotes {
   readonly samples: string;
   readonly lastWriteMs: number;

@@ -11,7 +11,7 @@ import { hasLeftPeers, type LaterBackup, type RestartEvidence } from "./decide-r
 import { copyOfSurvivor } from "./describe-copy.ts";
 import type { JoinConfig } from "./first-start.ts";
 import type { Inspection } from "./inspect-directory.ts";
-import { surveyMs } from "./joining-timing.ts";
+import { backupCheckMs } from "./joining-timing.ts";
 import { type Requester, type StatusResponse, surveyPeers } from "./protocol.ts";
 import { findRival } from "./rival-cluster.ts";
 import { type Quarantine, rivalQuarantine } from "./wait-causes.ts";
@@ -81,11 +81,19 @@ async function findOtherHistory(inspection: Inspection, gathering: Gathering): P
 
 async function findLaterBackup(
   { survivor, notes }: Inspection,
-  { ports: { backup, clock }, ask }: Gathering & { ask(): Promise<StatusResponse[]> },
+  { ports: { backup, clock, log }, ask }: Gathering & { ask(): Promise<StatusResponse[]> },
 ): Promise<LaterBackup | undefined> {
   if (backup === undefined || survivor?.timeline === undefined) return undefined;
 
-  const upload = await within(clock, surveyMs, readLastUpload(backup.store, survivor.timeline)).catch(() => undefined);
+  const reading = readLastUpload(backup.store, survivor.timeline).then((upload) => ({ upload }));
+  const result = await within(clock, backupCheckMs, reading).catch((error: Error) => error);
+  if (result === undefined || result instanceof Error) {
+    const error = result?.message ?? `no response within ${backupCheckMs} ms`;
+    log.warn("starting without comparing this data with the backup", { error });
+    return undefined;
+  }
+
+  const { upload } = result;
   if (upload === undefined || upload.index <= survivor.index) return undefined;
   return { ...upload, ownUploader: backup.uploader, own: copyOfSurvivor(survivor, notes), responses: await ask() };
 }

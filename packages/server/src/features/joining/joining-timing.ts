@@ -4,6 +4,9 @@ import { assert } from "../../lib/assert.ts";
 /** The timeout of a status request before a start. It is short, because a restart must not depend on the peers being up. */
 export const surveyMs = 2_000;
 
+/** How long a start waits for the end of the backup. The first request to a store also connects, or starts a process. */
+export const backupCheckMs = 5_000;
+
 /**
  * How often a waiting server compares, and stores even an unchanged comparison. `etcdutl recover` allows `settleMs` for a
  * change to show, and takes the server for stopped after `staleMs`.

@@ -17,7 +17,7 @@ import { announceOverruling, decodeRecord, isOverruled, isOwnedBy, nextFence } f
 import { objectName, type WitnessPlace } from "./witness-place.ts";
 import { WitnessRecord } from "./witness-record.ts";
 
-/** What a cluster has recorded about its claim. The first two states are the old members', the others a recovery's. */
+/** The recorded state of a cluster's claim. The first two states are the old members', the others a recovery's. */
 export type ClaimState =
   | { readonly name: "watching" }
   | { readonly name: "overruling"; readonly voidFences: readonly string[] }
