@@ -28,7 +28,7 @@ const hints = {
 
 /** Lets the user edit a value. Ctrl+Enter also saves it. */
 export function ValueEditor({ space, entry, onDone }: ValueEditorOptions) {
-  // The key's last state that the user has seen: the one at the start of the edit, or the one that a later conflict showed.
+  // The key's last state that the user has seen, at the start of the edit or in a later conflict.
   const seen = useRef<Entry | undefined>(entry);
   const [{ text, form }, setText] = useState(() => editableText(entry.value));
   const [lifetime, setLifetime] = useState<Lifetime>("keep");

@@ -4,6 +4,7 @@ export { BoundedIndexBuilder, type HistoryDropper } from "./maintenance/drop-his
 export type { HashKv } from "./maintenance/hash-kv.ts";
 export type { RangeCursor, SliceBudget } from "./range/range-cursor.ts";
 export { wholeRange } from "./range/range-cursor.ts";
+export type { RangeResult } from "./range/range-plan.ts";
 export { sortInSlices } from "./range/sort-in-slices.ts";
 export {
   appliedPairs,
@@ -24,8 +25,8 @@ export { IntervalSet } from "./request/interval-set.ts";
 export { rangeResponse } from "./request/range-response.ts";
 export { type AppliedTxn, type DeferredRange, deferReads, type TxnParts } from "./request/txn-parts.ts";
 export { TxnReading } from "./request/txn-reading.ts";
-export { bumpedRevisionMax, MvccStore, type RangeResult } from "./store.ts";
-export type { StoreOptions, StoreParts } from "./store-options.ts";
+export { MvccStore } from "./store.ts";
+export { bumpedRevisionMax, type StoreOptions, type StoreParts } from "./store-options.ts";
 export {
   type AppliedEvents,
   type EventType,

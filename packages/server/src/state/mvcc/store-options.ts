@@ -31,3 +31,9 @@ export interface StoreOptions {
    */
   readonly restored?: RestoredIndex;
 }
+
+/**
+ * Maximum revision that a revision bump may produce. Revisions are exact up to 2^53 - 1, so this leaves 7 * 10^12 revisions, which
+ * last 22 years at 10,000 writes a second.
+ */
+export const bumpedRevisionMax = 9e15;

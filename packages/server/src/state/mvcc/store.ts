@@ -7,11 +7,10 @@
  * nothing else can run during it. A write transaction that runs in slices is atomic because, until it ends, reads stay at the
  * previous revision and the backend does not commit. Other long work (large ranges, compaction, hashes) proceeds in slices too.
  */
-import { etcdError, KeyValue, type RangeRequest } from "@etcd-ts/proto";
+import type { RangeRequest } from "@etcd-ts/proto";
 import { assert } from "../../lib/assert.ts";
 import { compareBytes } from "../../lib/bytes.ts";
 import { SampledTimer } from "../../lib/sampled-timer.ts";
-import { Semaphore } from "../../lib/semaphore.ts";
 import type { Slices } from "../../lib/slices.ts";
 import type { BackendView, Histogram } from "../../ports/index.ts";
 import { type Failure, failure, isFailure } from "./failure.ts";
@@ -23,13 +22,15 @@ import { isSingleKey, type KeyInterval } from "./key-interval.ts";
 import { CompactionHashes } from "./maintenance/compaction-hashes.ts";
 import { Compactor } from "./maintenance/compactor.ts";
 import { type HashKv, hashKv } from "./maintenance/hash-kv.ts";
+import { HashQueue } from "./maintenance/hash-queue.ts";
 import { hashStore } from "./maintenance/hash-store.ts";
 import { Pins } from "./maintenance/pins.ts";
 import { declareStoreMetrics, type StoreMetrics } from "./metrics.ts";
 import { OperationTally } from "./operation-tally.ts";
 import { RangeCursor, wholeRange } from "./range/range-cursor.ts";
-import { planRange } from "./range/range-plan.ts";
+import { planRange, type RangeResult } from "./range/range-plan.ts";
 import { MetaBucket } from "./records/meta-bucket.ts";
+import { stateOfRecord } from "./records/record-state.ts";
 import { Records } from "./records/records.ts";
 import { type RestoredIndex, restoreIndex, restoreIndexInSlices } from "./restore.ts";
 import { eventsOfRevision } from "./revision-events.ts";
@@ -37,28 +38,10 @@ import type { StoreOptions, StoreParts } from "./store-options.ts";
 import type { AppliedEvents, PlacedEvent, RevisionEvents } from "./stored-event.ts";
 import { type LeaseAttachments, type ResizeListener, WriteTxn } from "./write-txn.ts";
 
-/** Limits on concurrent hashes. Each running hash holds one of LMDB's 126 read transactions, and all reads fail if none is free. */
-const hashLimits = { runningMax: 4, waitingMax: 256, tooMany: () => etcdError("requestTooManyRequests") };
-
-/**
- * Maximum revision that a revision bump may produce. Revisions are exact up to 2^53 - 1, so this leaves 7 * 10^12 revisions, which
- * last 22 years at 10,000 writes a second.
- */
-export const bumpedRevisionMax = 9e15;
-
-/** The key-values of a range, encoded as they are stored. */
-export interface RangeResult {
-  /** The store's current revision, for the response header, even if the range was read at an older revision. */
-  readonly revision: number;
-  readonly kvs: Uint8Array[];
-  readonly more: boolean;
-  readonly count: number;
-}
-
 /** The multi-version store: every change of every key by revision, until it is compacted. */
 export class MvccStore {
   readonly #parts: StoreParts;
-  readonly #hashing = new Semaphore(hashLimits);
+  readonly #hashing = new HashQueue();
   readonly #options: StoreOptions;
   readonly #metrics: StoreMetrics;
   /** Times the ranges that are read in a single step. */
@@ -284,10 +267,7 @@ export class MvccStore {
    */
   #storedState(key: Uint8Array): KeyState | undefined {
     const found = this.#index.get(key, this.#revision);
-    if (found === undefined) return undefined;
-    const { createRevision, modRevision, version, value, lease } = KeyValue.decode(this.#records.at(found));
-    const bytes = key.length + value.length;
-    return { createRevision, modRevision, version, sub: found.sub, dead: false, leased: lease !== 0n, bytes };
+    return found === undefined ? undefined : stateOfRecord(this.#records.at(found), found.sub);
   }
 
   /** Returns the current number of keys in an interval, without scanning them. */
@@ -435,11 +415,7 @@ export class MvccStore {
    * or if `isWanted` returns false when this hash is about to start.
    */
   hashKv(revision: number, isWanted?: () => boolean): Promise<HashKv | Failure> {
-    return this.#inTurn(() => this.#hashKv(revision), isWanted);
-  }
-
-  #inTurn<Result>(hash: () => Promise<Result>, isWanted = () => true): Promise<Result> {
-    return this.#hashing.run(() => (isWanted() ? hash() : Promise.reject(etcdError("canceled"))));
+    return this.#hashing.run(() => this.#hashKv(revision), isWanted);
   }
 
   async #hashKv(revision: number): Promise<HashKv | Failure> {
@@ -456,7 +432,7 @@ export class MvccStore {
   /** Computes etcd's Hash over the whole backend, not only the keys. It queues and rejects like `hashKv`. */
   async hash(isWanted?: () => boolean): Promise<number> {
     const startMs = this.#parts.clock.nowMs();
-    const hash = await this.#inTurn(() => hashStore(this.#parts), isWanted);
+    const hash = await this.#hashing.run(() => hashStore(this.#parts), isWanted);
     this.#metrics.hashSeconds.observe((this.#parts.clock.nowMs() - startMs) / 1000);
     return hash;
   }

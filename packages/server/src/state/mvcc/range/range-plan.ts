@@ -81,3 +81,12 @@ function filterOf(request: RangeRequest): ((kv: KeyValue) => boolean) | undefine
     (maxCreateRevision === 0 || createRevision <= maxCreateRevision) &&
     (minCreateRevision === 0 || createRevision >= minCreateRevision);
 }
+
+/** The key-values of a range, encoded as they are stored. */
+export interface RangeResult {
+  /** The store's current revision, for the response header, even if the range was read at an older revision. */
+  readonly revision: number;
+  readonly kvs: Uint8Array[];
+  readonly more: boolean;
+  readonly count: number;
+}

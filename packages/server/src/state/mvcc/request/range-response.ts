@@ -1,6 +1,6 @@
 /** Builds range responses from stored records, without decoding the records. */
 import type { raw } from "@etcd-ts/proto";
-import type { RangeResult } from "../store.ts";
+import type { RangeResult } from "../range/range-plan.ts";
 import { revisionHeader } from "./applied.ts";
 
 /** Builds a RangeResponse from a range result. Only the revision is set in its header. */
