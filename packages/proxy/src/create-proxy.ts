@@ -39,7 +39,7 @@ export interface GrpcProxy {
 
 /** Creates the proxy and registers all of its services. */
 export function createProxy({ server, client, clock, namespace, registration, ordersReads }: ProxyParts): GrpcProxy {
-  const identities = new Identities(client);
+  const identities = new Identities(client, clock);
   const cache = new RangeCache();
   const counts: SharingCounts = { coalescedWatchers: 0, coalescedEvents: 0 };
   const parts = { server, identities, clock, namespace: new Namespace(namespace), cache, counts };
