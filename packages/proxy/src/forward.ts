@@ -55,8 +55,11 @@ export function optionsOf(
 /** Returns the client's own request ID and log position, under which the proxy then resends the write. */
 function ownNameOf({ path, metadata }: ServerCall): Record<string, string> | undefined {
   const id = metadata.get(requestMetadata.id);
-  if (id === undefined || methodRulesOf(path).takesRequestId !== true) return undefined;
-  return { [requestMetadata.id]: id, [requestMetadata.position]: metadata.get(requestMetadata.position) ?? "" };
+  const position = metadata.get(requestMetadata.position);
+  if ((id ?? position) === undefined || methodRulesOf(path).takesRequestId !== true) return undefined;
+
+  // The member reports whichever of the two is missing.
+  return { [requestMetadata.id]: id ?? "", [requestMetadata.position]: position ?? "" };
 }
 
 /** Converts an error to a status, so that the client sees the member's own error. */

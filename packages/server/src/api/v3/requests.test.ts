@@ -111,6 +111,9 @@ test("a write with a malformed ID or position, or with the position of another c
   ] as const) {
     await assert.rejects(api.ask(KV.Put, put, named(1, { [name]: value })), error);
   }
+
+  const metadata = Metadata.of([["etcd-request-position", named(1).metadata.get("etcd-request-position")!]]);
+  await assert.rejects(api.ask(KV.Put, put, { metadata }), /etcd-request-id must be a UUID/);
   assert.equal(api.member.store.currentRevision, 1);
 });
 

@@ -45,11 +45,12 @@ export function requestsHandlers(member: V3Member): Handlers<"Requests"> {
 export function nameOf(member: V3Member, call: UnaryCall, field: NamedField): RequestName | undefined {
   const { metadata, message } = call;
   const id = metadata.get(requestMetadata.id);
+  const positionText = metadata.get(requestMetadata.position);
   // A Lock or Election call passes its metadata on to several writes, which cannot share an ID.
-  if (id === undefined || (call.peer as CallPeer).isNested === true) return undefined;
+  if ((id ?? positionText) === undefined || (call.peer as CallPeer).isNested === true) return undefined;
 
-  const position = parsePosition(metadata.get(requestMetadata.position) ?? "");
-  const name = encodeName({ id, position, field, message });
+  const position = parsePosition(positionText ?? "");
+  const name = encodeName({ id: id ?? "", position, field, message });
   if (name === undefined) throw invalid(`${requestMetadata.id} must be a UUID or 32 hexadecimal digits`);
 
   if (position.clusterId !== member.clusterId) throw etcdError("requestIdTooOld");
