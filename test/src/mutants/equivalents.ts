@@ -7,4 +7,5 @@ export const equivalents: Readonly<Record<string, string>> = {
 
   // packages/server
   "8de1f46b8d": "ForwardLedger.accept: the loop on the next line takes the expected number out of the set again",
+  bd1f71507b: "RecordEncoder.clear: it only decides whether an empty buffer is kept or allocated again",
 };
