@@ -107,6 +107,16 @@ test("if reading the backend view fails, the view is closed and the snapshot is 
   assert.deepEqual([state.openViews, notSent, exchange.isSending], [0, [2n], false]);
 });
 
+test("a snapshot with data in its message is refused if its sender's release would drop this member's v2 keys", async () => {
+  const network = { releaseOf: () => ({ version: "3.7.1", isOurs: false }) };
+  const parts = { state: { v2: { hasKeys: true } }, storage: { identity: { memberId: 1n } }, network };
+  const exchange = new SnapshotExchange(parts as unknown as SnapshotExchangeParts);
+
+  const snapshot = { data: Uint8Array.of(1), metadata: { index: 1, term: 1, confState: undefined } };
+  const message = { ...newMessage(MessageType.snap, 1n), snapshot } as unknown as Message;
+  await assert.rejects(exchange.receive(message, encodeContent(new MemoryBackend().view())), /have no v2 keys/);
+});
+
 test("unused received snapshots do not accumulate on disk", async () => {
   const dir = "/data/member/snap";
   const disk = new FakeDisk({ random: new SeededRandom(1) });

@@ -171,6 +171,12 @@ test("a data directory with a database but no WAL is refused instead of being tr
   await assert.rejects(host.begin(), /belongs to a member whose WAL is not in m1\.etcd\/member\/wal: .*--wal-dir/);
 });
 
+test("a database to which nothing was applied does not keep a member without a WAL from bootstrapping", async () => {
+  const host = new BareHost();
+  host.disk.place(`${snapshots}/db`, databaseOf(new MemoryDisk()));
+  assert.equal(countOf(await host.start()), 0);
+});
+
 test("a database that an earlier release left after its import is removed at the next start", async () => {
   const { host, middle, end, state } = await leave();
   host.disk.place(`${snapshots}/db`, end);

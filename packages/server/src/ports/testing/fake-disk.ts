@@ -189,6 +189,7 @@ export class FakeDisk implements Disk {
   }
 
   open(path: string, mode: OpenMode): Promise<DiskFile> {
+    assert(["read", "write", "create"].includes(mode), "a file is opened in a mode that the real disk knows");
     const kind = mode === "create" ? "create" : "open";
     return this.run(
       { kind, path },

@@ -26,3 +26,21 @@ for (const hasMark of [true, false]) {
     assert.deepEqual(entries, [entryOf(1), entryOf(2)]);
   });
 }
+
+test("entries whose fsync failed are durable after a restart, if the sync mark is still in the previous segment", async () => {
+  let isFailing = false;
+  const fakes = walFakes(() => ({ fault: ({ kind }) => (isFailing && kind === "datasync" ? "EIO" : undefined) }));
+  const tuning = { segmentSizeBytes: 4_096 };
+  const wal = await createWal(fakes, tuning);
+  await appended(wal, { entries: [entryOf(1, 1, 5_000)] });
+  // This batch writes nothing, and waits for the switch to the next segment.
+  await appended(wal, { mustSync: false });
+
+  isFailing = true;
+  await assert.rejects(appended(wal, { entries: [entryOf(2)] }), /EIO/);
+  isFailing = false;
+
+  const disk = fakes.disk.killProcess();
+  assert.equal((await openWal({ ...fakes, disk }, tuning)).entries.length, 2);
+  assert.equal(new DurableWal(disk, walDir).read().last.index, 2);
+});
