@@ -12,6 +12,7 @@ import { join } from "node:path";
 import type { Database, DatabaseOptions, RootDatabase, Transaction } from "lmdb";
 import { type Bucket, DiskError, diskErrorCodes, StoreCorruptionError } from "../../ports/index.ts";
 import { freeBytesAt } from "../os/free-space.ts";
+import { loadAddon } from "../os/load-addon.ts";
 import { withRealImmediate } from "../os/real-timers.ts";
 import { databaseNames, decodeManifest, type Manifest, manifestDatabase, manifestKey } from "./manifest.ts";
 import { allBuckets } from "./record-format.ts";
@@ -95,7 +96,9 @@ export function lastKeyOf({ databases }: Environment, bucket: Bucket): Uint8Arra
 export function openEnvironment(directory: string): Environment {
   const file = dataFileOf(directory);
   assertOpenable(directory);
-  lmdb ??= withRealImmediate(() => createRequire(import.meta.url)("lmdb") as typeof import("lmdb"));
+  lmdb ??= loadAddon("lmdb", () =>
+    withRealImmediate(() => createRequire(import.meta.url)("lmdb") as typeof import("lmdb")),
+  );
   const options = {
     ...encodings,
     ...freeListLimits,

@@ -9,6 +9,7 @@
  */
 import { existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
+import { loadAddon } from "./load-addon.ts";
 
 interface NativeFileExtensions {
   tryLock(descriptor: number): boolean;
@@ -28,6 +29,9 @@ export function checkLockSupport(): void {
 
 /** Tries to lock an open file exclusively. Returns false if another descriptor of the same file holds the lock. */
 export function tryLockDescriptor(descriptor: number): boolean {
-  native ??= createRequire(import.meta.url)("fs-native-extensions") as NativeFileExtensions;
+  native ??= loadAddon(
+    "fs-native-extensions",
+    () => createRequire(import.meta.url)("fs-native-extensions") as NativeFileExtensions,
+  );
   return native.tryLock(descriptor);
 }

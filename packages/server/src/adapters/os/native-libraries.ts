@@ -6,6 +6,7 @@
 import { existsSync, openSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { loadAddon } from "./load-addon.ts";
 
 /** The usable API of each library: only functions that the addon itself exports, because an upgrade may have deleted its JavaScript. */
 interface NativeLibraries {
@@ -48,7 +49,7 @@ export function retainNativeLibraries(): void {
 
 function load(name: LibraryName): unknown {
   try {
-    return createRequire(import.meta.url)(name);
+    return loadAddon(name, (): unknown => createRequire(import.meta.url)(name));
   } catch (error) {
     const addon = loadRetained(name);
     if (addon === undefined) throw error;
