@@ -1,6 +1,6 @@
 /**
- * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for on the PATH and in Debian's
- * folders. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
+ * A private PostgreSQL server on loopback, in a temporary directory. Its programs are looked for in `ETCD_TS_POSTGRES`, in Debian's
+ * folders and on the PATH. PostgreSQL refuses to run as root, so under root it runs as the user `nobody`.
  */
 import { execFile } from "node:child_process";
 import { appendFileSync, chownSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
@@ -23,6 +23,7 @@ export function postgresProgram(name: string): string {
   const debian = "/usr/lib/postgresql";
   const versions = existsSync(debian) ? readdirSync(debian).sort((left, right) => Number(right) - Number(left)) : [];
   const folders = [
+    ...(process.env["ETCD_TS_POSTGRES"]?.split(delimiter) ?? []),
     ...versions.map((one) => join(debian, one, "bin")),
     ...(process.env["PATH"] ?? "").split(delimiter),
     "/usr/sbin",

@@ -248,6 +248,27 @@ export const databaseChecks: ChecksOn<TestDatabase> = {
     await assert.rejects(isEncrypted("sslmode=verify-ca"), /cannot read the sslrootcert/);
   },
 
+  "the parameters of PostgreSQL 16 to 18 have libpq's meanings": async (t, { postgres, address }) => {
+    const withPassword = `postgres://app:${encodeURIComponent(password)}@${address}/postgres`;
+    await connect(t, `${withPassword}?require_auth=scram-sha-256&max_protocol_version=latest`).open();
+    await assert.rejects(connect(t, `${withPassword}?require_auth=md5`).open(), /method "scram-sha-256"/);
+    await assert.rejects(connect(t, `${postgres.url()}?require_auth=!none`).open(), /method "none"/);
+
+    const secure = `${postgres.url()}?sslmode=require`;
+    await connect(t, `${secure}&ssl_max_protocol_version=TLSv1.2&application_name=capped`).open();
+    const sql = "SELECT version FROM pg_stat_ssl JOIN pg_stat_activity USING (pid) WHERE application_name = 'capped'";
+    assert.deepEqual((await postgres.query(sql))[0], { version: "TLSv1.2" });
+
+    await connect(t, `${secure}&sslcertmode=disable&sslcert=missing.pem`).open();
+    await assert.rejects(connect(t, `${secure}&sslcertmode=require`).open(), /cannot read the sslcert/);
+    await assert.rejects(connect(t, `${secure}&sslcrldir=${t.dir}`).open(), /has no CRL/);
+
+    // A server before PostgreSQL 17 closes a connection that starts with TLS.
+    const [row] = await postgres.query<{ server_version_num: string }>("SHOW server_version_num");
+    const direct = connect(t, `${secure}&sslnegotiation=direct`).open();
+    await (Number(row!.server_version_num) >= 170_000 ? direct : assert.rejects(direct));
+  },
+
   "a client certificate logs in, and a missing one is named": async (t, { postgres, address, file }) => {
     const rules = join(postgres.dataDir, "pg_hba.conf");
     writeFileSync(rules, `hostssl all holder 127.0.0.1/32 cert\n${readFileSync(rules, "utf8")}`);

@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import { Socket } from "node:net";
 import type { Client } from "pg";
 import { JournalError, JournalUnavailableError } from "../../features/journal/index.ts";
+import { AuthenticationCheck } from "./authentication-check.ts";
 import { type ConnectionSettings, formatHost, type PostgresHost } from "./connection-settings.ts";
 import { passwordFor, tlsOptionsFor } from "./credentials.ts";
 
@@ -104,23 +105,18 @@ async function connectOnce(
   const { given, user, database, connectTimeoutMs } = settings;
   const pg = createRequire(import.meta.url)("pg") as typeof import("pg");
 
-  let isBound = false;
-  // The driver uses channel binding if the server offers it, but has no option to require it, so enforce `require` here.
-  const checkBinding = () => {
-    if (given.channel_binding === "require" && !isBound)
-      throw new JournalError("channel_binding is required, but the server does not offer it");
-  };
-
+  const authentication = new AuthenticationCheck(settings, usesTls);
   const client = new pg.Client({
     host: host.address,
     port: host.port,
     user,
     database,
     password: () => {
-      checkBinding();
+      authentication.checkMethod();
       return passwordFor(host, settings);
     },
     ssl: usesTls && tlsOptionsFor(host, settings),
+    sslnegotiation: usesTls && given.sslnegotiation === "direct" ? "direct" : "postgres",
     enableChannelBinding: given.channel_binding !== "disable",
     options: given.options,
     application_name: given.application_name ?? defaultApplicationName,
@@ -130,15 +126,14 @@ async function connectOnce(
 
   // Ignore the `error` event, because the query in progress is rejected with the same error.
   client.on("error", () => {});
-  client.connection.once("authenticationSASL", ({ mechanisms }: { mechanisms: string[] }) => {
-    isBound = usesTls && mechanisms.includes("SCRAM-SHA-256-PLUS");
-  });
+  authentication.observe(client.connection);
   const timeout = Object.assign(new Error(`no response within ${connectTimeoutMs} ms`), { syscall: "connect" });
 
   const timer = setTimeout(() => socket.destroy(timeout), connectTimeoutMs);
   try {
     await client.connect();
-    checkBinding();
+    authentication.checkCompleted();
+
     const { rows } = await client.query<{ pid: number; read_only: string }>(
       "SELECT pg_backend_pid() AS pid, current_setting('transaction_read_only') AS read_only",
     );

@@ -37,9 +37,27 @@ test("the error for an invalid PostgreSQL URL names the problem, and does not co
     "postgres://u:secret@h/d?gssencmode=require": /GSSAPI/,
     "postgres://u:secret@h/d?channel_binding=required": /channel_binding "required"/,
     "postgres://u:secret@h/d?target_session_attrs=standby": /needs the primary/,
+    "postgres://u:secret@h/d?sslnegotiation=direct": /needs sslmode require/,
+    "postgres://u:secret@h/d?require_auth=md5,!none": /require_auth "md5,!none"/,
+    "postgres://u:secret@h/d?require_auth=scram": /require_auth "scram"/,
+    "postgres://u:secret@h/d?min_protocol_version=3.2": /min_protocol_version "3.2"/,
+    "postgres://u:secret@h/d?replication=database": /replication "database"/,
+    "postgres://u@h/d?scram_client_key=secret": /use a password/,
+    "postgres://u:secret@/d?host=/run&requirepeer=postgres": /requirepeer is not supported/,
   };
   for (const [url, fault] of Object.entries(faults)) {
     const isClear = ({ message }: Error) => fault.test(message) && !message.includes("secret");
     assert.throws(() => readConnectionSettings(url, env), isClear, url);
   }
+});
+
+test("require_auth lists the allowed methods, or with ! the forbidden ones", () => {
+  const allowed = (value: string) => readConnectionSettings(`postgres://h/d?require_auth=${value}`, env).authMethods;
+  assert.deepEqual(allowed("scram-sha-256,md5"), ["md5", "scram-sha-256"]);
+  assert.deepEqual(allowed("!password,!md5,!none"), ["gss", "sspi", "scram-sha-256", "oauth"]);
+});
+
+test("parameters of libpq that cannot affect the journal's connection are accepted", () => {
+  const query = "max_protocol_version=latest&gssdelegation=0&krbsrvname=postgres&oauth_client_id=a&requirepeer=b";
+  assert.equal(readConnectionSettings(`postgres://h/d?${query}&requiressl=1`, env).sslMode, "require");
 });

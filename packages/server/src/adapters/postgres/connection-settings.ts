@@ -7,8 +7,15 @@
 import { existsSync, readFileSync } from "node:fs";
 import { homedir, userInfo } from "node:os";
 import { JournalError } from "../../features/journal/index.ts";
+import { type AuthMethod, allowedAuthMethods } from "./required-auth.ts";
 
 const sslModes = ["disable", "allow", "prefer", "require", "verify-ca", "verify-full"] as const;
+/** The parameters that libpq translates to an `sslmode`. */
+const olderSslModes = new Map([
+  ["ssl=true", "require"],
+  ["requiressl=1", "require"],
+  ["requiressl=0", "prefer"],
+]);
 /** Where libpq builds look for the Unix socket when no host is given. */
 const socketDirectories = ["/var/run/postgresql", "/tmp"];
 
@@ -26,20 +33,45 @@ const variables = {
   application_name: "PGAPPNAME",
   connect_timeout: "PGCONNECT_TIMEOUT",
   channel_binding: "PGCHANNELBINDING",
+  require_auth: "PGREQUIREAUTH",
+  requirepeer: "",
+  replication: "",
+  min_protocol_version: "",
+  scram_client_key: "",
+  scram_server_key: "",
   gssencmode: "PGGSSENCMODE",
   sslmode: "PGSSLMODE",
+  sslnegotiation: "PGSSLNEGOTIATION",
+  sslcertmode: "PGSSLCERTMODE",
   sslcert: "PGSSLCERT",
   sslkey: "PGSSLKEY",
   sslpassword: "",
   sslrootcert: "PGSSLROOTCERT",
   sslcrl: "PGSSLCRL",
+  sslcrldir: "PGSSLCRLDIR",
   ssl_min_protocol_version: "PGSSLMINPROTOCOLVERSION",
+  ssl_max_protocol_version: "PGSSLMAXPROTOCOLVERSION",
   target_session_attrs: "PGTARGETSESSIONATTRS",
 } as const;
 type Keyword = keyof typeof variables;
-/** Parameters that are accepted and ignored, because this server chooses those settings itself. */
-const ignored =
-  /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|sslcompression|sslsni|load_balance_hosts)$/;
+
+/** Parameters that are accepted and ignored. None of them protects the connection. */
+const ignored = [
+  // This server chooses these settings itself.
+  /^(keepalives.*|tcp_user_timeout|client_encoding|fallback_application_name|load_balance_hosts)$/,
+  /^(sslcompression|sslsni|sslkeylogfile|max_protocol_version)$/,
+  // These matter only if the database asks for GSSAPI or OAuth, and then the login fails.
+  /^(krbsrvname|gsslib|gssdelegation|oauth_(issuer|client_id|client_secret|scope))$/,
+];
+
+/** The values that are supported, for the keywords that have a fixed set. */
+const choices: Partial<Record<Keyword, readonly string[]>> = {
+  channel_binding: ["disable", "prefer", "require"],
+  sslnegotiation: ["postgres", "direct"],
+  sslcertmode: ["disable", "allow", "require"],
+  min_protocol_version: ["3.0"],
+  replication: ["false", "off", "no", "0"],
+};
 
 /** One server to try. A `host` that starts with `/` is the directory of a Unix socket. */
 export interface PostgresHost {
@@ -56,6 +88,8 @@ export interface ConnectionSettings {
   readonly user: string;
   readonly database: string;
   readonly sslMode: (typeof sslModes)[number];
+  /** The authentication methods that the server may ask for. */
+  readonly authMethods: readonly AuthMethod[];
   readonly connectTimeoutMs: number;
   readonly home: string;
   /** The raw value of each libpq keyword, from the URL, the service file or the environment. Includes secrets. */
@@ -78,7 +112,7 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
 
   const inService = service ? keywordsOfService(service, { env, home }) : new Map<string, string>();
   for (const keyword of [...inUrl.keys(), ...inService.keys()]) {
-    if (Object.hasOwn(variables, keyword) || ignored.test(keyword)) continue;
+    if (Object.hasOwn(variables, keyword) || ignored.some((pattern) => pattern.test(keyword))) continue;
     throw invalid(`unknown parameter ${/^[a-z_]+$/.test(keyword) ? `"${keyword}"` : "in the query"}`);
   }
 
@@ -92,11 +126,12 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
     (mode) => mode === (given.sslmode ?? (given.sslrootcert === "system" ? "verify-full" : "prefer")),
   );
   if (sslMode === undefined) throw invalid(`sslmode "${given.sslmode}" is not one of ${sslModes.join(", ")}`);
-  if (!["disable", "prefer", "require"].includes(given.channel_binding ?? "prefer"))
-    throw invalid(`channel_binding "${given.channel_binding}" is not one of disable, prefer, require`);
-  if (given.gssencmode === "require") throw invalid("gssencmode is require, but GSSAPI is not supported: use sslmode");
-  if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
-    throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
+  if (given.sslnegotiation === "direct" && ["disable", "allow", "prefer"].includes(sslMode))
+    throw invalid("sslnegotiation=direct needs sslmode require, verify-ca or verify-full");
+
+  const authMethods = allowedAuthMethods(given.require_auth);
+  if (authMethods === undefined)
+    throw invalid(`require_auth "${given.require_auth}" is not a list such as scram-sha-256,md5 or !password,!none`);
 
   const timeoutSeconds = Number(given.connect_timeout ?? 0);
   if (!Number.isInteger(timeoutSeconds)) throw invalid("connect_timeout is not a whole number of seconds");
@@ -104,9 +139,28 @@ export function readConnectionSettings(url: string, env: Environment): Connectio
   const user = given.user ?? userInfo().username;
   const database = given.dbname ?? user;
   const hosts = hostsOf(given);
+  checkSupported(given, hosts);
+
   const location = `postgres://${user}@${hosts.map(formatHost).join(",")}/${database}`;
   const connectTimeoutMs = 1000 * (timeoutSeconds > 0 ? timeoutSeconds : 3);
-  return { hosts, user, database, sslMode, connectTimeoutMs, home, given, location };
+  return { hosts, user, database, sslMode, authMethods, connectTimeoutMs, home, given, location };
+}
+
+/** Throws for a setting that is invalid, or that libpq would honour and this server cannot. */
+function checkSupported(given: ConnectionSettings["given"], hosts: readonly PostgresHost[]): void {
+  for (const [keyword, values] of Object.entries(choices)) {
+    const value = given[keyword as Keyword];
+    if (value !== undefined && !values.includes(value))
+      throw invalid(`${keyword} "${value}" is not one of ${values.join(", ")}`);
+  }
+
+  if (given.gssencmode === "require") throw invalid("gssencmode is require, but GSSAPI is not supported: use sslmode");
+  if (!["any", "read-write", "primary"].includes(given.target_session_attrs ?? "any"))
+    throw invalid(`target_session_attrs is "${given.target_session_attrs}", but the journal needs the primary`);
+  if (given.requirepeer !== undefined && hosts.some(({ address }) => address.startsWith("/")))
+    throw invalid("requirepeer is not supported: protect the socket's directory with file permissions");
+  if ((given.scram_client_key ?? given.scram_server_key) !== undefined)
+    throw invalid("scram_client_key and scram_server_key are not supported: use a password");
 }
 
 /** Formats a host and its port as in a URL. */
@@ -130,9 +184,8 @@ function keywordsOfUrl(url: string): Map<string, string> {
   for (const parameter of query.split("&").filter(Boolean)) {
     const at = parameter.indexOf("=");
     if (at < 0) throw invalid(`a parameter in the query has no value; ${advice}`);
-    keywords.push(
-      parameter === "ssl=true" ? ["sslmode", "require"] : [parameter.slice(0, at), parameter.slice(at + 1)],
-    );
+    const sslMode = olderSslModes.get(parameter);
+    keywords.push(sslMode === undefined ? [parameter.slice(0, at), parameter.slice(at + 1)] : ["sslmode", sslMode]);
   }
 
   try {

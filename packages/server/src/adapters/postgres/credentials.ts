@@ -1,5 +1,5 @@
 /** Reads the password file and the TLS files as libpq does. They are read for each connection, so they can be rotated. */
-import { existsSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { isIP } from "node:net";
 import {
   type ConnectionOptions,
@@ -47,15 +47,18 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
   const trustsSystem = given.sslrootcert === "system";
   // As in libpq, every mode verifies the chain if there is a root certificate.
   const ca = trustsSystem ? undefined : fileOf("sslrootcert", "root.crt", sslMode.startsWith("verify-"));
-  const cert = fileOf("sslcert", "postgresql.crt", given.sslcert !== undefined);
+  const needsCert = given.sslcert !== undefined || given.sslcertmode === "require";
+  const cert = given.sslcertmode === "disable" ? undefined : fileOf("sslcert", "postgresql.crt", needsCert);
+  const crls = [fileOf("sslcrl", "root.crl"), ...crlsIn(given.sslcrldir)].filter((crl) => crl !== undefined);
   return {
     secureContext: contextOf({
       ca,
-      crl: fileOf("sslcrl", "root.crl"),
+      crl: crls,
       cert,
       key: cert === undefined ? undefined : fileOf("sslkey", "postgresql.key", true),
       passphrase: given.sslpassword,
       minVersion: (given.ssl_min_protocol_version ?? "TLSv1.2") as SecureVersion,
+      maxVersion: given.ssl_max_protocol_version as SecureVersion | undefined,
     }),
     servername: isIP(host) === 0 ? host : undefined,
     rejectUnauthorized: trustsSystem || ca !== undefined,
@@ -66,13 +69,23 @@ export function tlsOptionsFor({ host }: PostgresHost, { given, home, sslMode }: 
   };
 }
 
+/** Returns the revocation lists in a directory that `openssl rehash` has prepared. */
+function crlsIn(directory: string | undefined): string[] {
+  if (directory === undefined) return [];
+  if (!existsSync(directory)) throw new JournalError(`cannot read the sslcrldir ${directory}: ENOENT`);
+
+  const names = readdirSync(directory).filter((name) => /^[0-9a-f]{8}\.r\d+$/.test(name));
+  if (names.length === 0) throw new JournalError(`the sslcrldir ${directory} has no CRL: run openssl rehash on it`);
+  return names.map((name) => readFile(`${directory}/${name}`, "sslcrldir file"));
+}
+
 function contextOf(options: SecureContextOptions): SecureContext {
   try {
     return createSecureContext(options);
   } catch (error) {
     throw new JournalError(
       `invalid TLS settings (${(error as Error).message}): check that sslcert and sslkey are PEM files that belong together, ` +
-        "and check sslpassword, sslcrl and ssl_min_protocol_version",
+        "and check sslpassword, sslcrl, ssl_min_protocol_version and ssl_max_protocol_version",
     );
   }
 }
