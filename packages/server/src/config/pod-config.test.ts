@@ -26,3 +26,11 @@ test("readPodConfig() refuses an invalid environment variable, and names the var
     assert.ok(!pod.ok && pod.error.includes(name), name);
   }
 });
+
+test("only the host name in a pod's peer URL stands for that pod", () => {
+  const pod = readPodConfig(env);
+  assert.ok(pod.ok);
+  assert.equal(pod.value.podOf("my-etcd-1-3.members"), "my-etcd-1-3");
+  for (const host of ["my-etcd-1-3.members.other", "my-etcd-1-3", "other-3.members", "members"])
+    assert.equal(pod.value.podOf(host), undefined, host);
+});

@@ -7,12 +7,16 @@ export interface PodConfig {
   /** The flags that give the member its name and URLs. */
   readonly flags: readonly string[];
   peerUrlOf(ordinal: number): string;
+  /** Returns the name of the pod whose peer URL has this host name; undefined for any other host. */
+  podOf(host: string): string | undefined;
   /** The arguments of `etcdutl snapshot restore`, if a new cluster starts from a backup. */
   readonly restoreArgs: readonly string[] | undefined;
   /** Returns root's password for a new cluster; undefined if none is set. It is a function to keep it out of configuration dumps. */
   readonly rootPassword: (() => string) | undefined;
   /** The URL of the StatefulSet's scale subresource. */
   readonly scaleUrl: string;
+  /** The URL of the pods in the StatefulSet's namespace. */
+  readonly podsUrl: string;
   /** The directory with the service account's `token` and `ca.crt`. */
   readonly serviceAccountDir: string;
 }
@@ -45,6 +49,11 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
   if (restoreArgs?.length === 0) return refuse("RESTORE_ARGS must be a JSON array of strings");
   const ordinal = Number(digits);
   const peerUrlOf = (at: number) => value("MEMBER_PEER_URL").replaceAll("{ordinal}", String(at));
+  const podOf = (peerHost: string) => {
+    const [pod, at] = /^[^.]+-(\d+)(?=\.)/.exec(peerHost) ?? [];
+    const isPod = pod === `${statefulSet}-${at}` && peerUrlOf(Number(at)).includes(`://${peerHost}:`);
+    return isPod ? pod : undefined;
+  };
   const flags = [
     `--name=${name}`,
     `--initial-advertise-peer-urls=${peerUrlOf(ordinal)}`,
@@ -53,12 +62,14 @@ export function readPodConfig(env: Readonly<Record<string, string | undefined>>)
     `--join=${peerUrlOf(ordinal)}`,
   ];
   const host = value("KUBERNETES_SERVICE_HOST").replace(/^.*:.*$/, "[$&]");
-  const path = `apis/apps/v1/namespaces/${value("POD_NAMESPACE")}/statefulsets/${statefulSet}/scale`;
-  const scaleUrl = `https://${host}:${value("KUBERNETES_SERVICE_PORT")}/${path}`;
+  const api = `https://${host}:${value("KUBERNETES_SERVICE_PORT")}`;
+  const scaleUrl = `${api}/apis/apps/v1/namespaces/${value("POD_NAMESPACE")}/statefulsets/${statefulSet}/scale`;
+  const podsUrl = `${api}/api/v1/namespaces/${value("POD_NAMESPACE")}/pods`;
   const serviceAccountDir = value("SERVICE_ACCOUNT_DIR");
   const password = env["INITIAL_ROOT_PASSWORD"];
   const rootPassword = password === undefined ? undefined : () => password;
-  return { ok: true, value: { ordinal, flags, peerUrlOf, restoreArgs, rootPassword, scaleUrl, serviceAccountDir } };
+  const access = { scaleUrl, podsUrl, serviceAccountDir };
+  return { ok: true, value: { ordinal, flags, peerUrlOf, podOf, restoreArgs, rootPassword, ...access } };
 }
 
 function parseWords(json: string): string[] {

@@ -5,7 +5,7 @@
 
 import type { JoinConfig, PeerAuthConfig } from "../features/joining/index.ts";
 import type { AutopilotSettings } from "../member/index.ts";
-import type { LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
+import type { HostDirectory, LogLevel, LogRotation, TlsConfig } from "../ports/index.ts";
 import type { MemberUrl } from "../state/membership/index.ts";
 import type { AuditConfig } from "./audit-config.ts";
 import type { AuthTokenConfig } from "./auth-token.ts";
@@ -110,6 +110,8 @@ export interface ServerConfig {
   readonly nameServers: readonly string[];
   /** The source address of connections to peers. If undefined, the operating system chooses. */
   readonly localPeerAddress: string | undefined;
+  /** A source of the peers' addresses that takes precedence over DNS. Only `etcd statefulset` has one. */
+  readonly peerDirectory?: HostDirectory;
   readonly autoCompaction: AutoCompaction;
   /** Whether to compare this member's data with the others' before it serves. */
   readonly initialCorruptCheck: boolean;

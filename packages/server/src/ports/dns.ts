@@ -26,3 +26,9 @@ export interface HostLookup {
   /** Returns the host names of an IP address (reverse lookup), with or without a trailing dot. */
   names(address: string): Promise<readonly string[]>;
 }
+
+/**
+ * A source of addresses that takes precedence over DNS. Resolves with the IP addresses of a host, with none if the host is known
+ * to have none, and with undefined to leave the host to DNS. Never rejects.
+ */
+export type HostDirectory = (host: string) => Promise<readonly string[] | undefined>;

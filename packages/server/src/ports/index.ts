@@ -21,7 +21,7 @@ export type { DirectoryLock, Disk, DiskDone, DiskErrorCode, DiskFile, DiskStat, 
 export { DiskError, diskErrorCodes } from "./disk.ts";
 export type { DiskCase, DiskUnderTest } from "./disk-contract.ts";
 export { diskContract } from "./disk-contract.ts";
-export type { DnsResolver, HostLookup, ServiceRecord } from "./dns.ts";
+export type { DnsResolver, HostDirectory, HostLookup, ServiceRecord } from "./dns.ts";
 export { forwardTypes, ignoresRequestIds, isForward } from "./forward-types.ts";
 export type { ClientSignal, HttpHandler, HttpRequest, HttpResponse, HttpRoute, HttpTls } from "./http.ts";
 export type { LogFields, Logger, LogLevel, LogRotation } from "./logger.ts";

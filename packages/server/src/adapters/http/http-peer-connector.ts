@@ -8,6 +8,7 @@ import { type AgentOptions, type Agent as HttpsAgent, request as httpsRequest, t
 import type { TcpNetConnectOpts } from "node:net";
 import { TlsDialer } from "@etcd-ts/wire/node";
 import {
+  type HostDirectory,
   type LinkHeaders,
   type LinkRequest,
   type LinkResponse,
@@ -33,6 +34,8 @@ export interface HttpPeerConnectorOptions {
   readonly connectTimeoutMs: number;
   /** Source address of outgoing connections. If omitted, the operating system chooses. */
   readonly localAddress?: string | undefined;
+  /** A source of the peers' addresses that takes precedence over DNS. */
+  readonly directory?: HostDirectory | undefined;
 }
 
 /** The request that opens a stream. */
@@ -43,7 +46,7 @@ type Place = Partial<TcpNetConnectOpts> & { readonly path?: string };
 const pooled: AgentOptions = { keepAlive: true, timeout: pooledIdleMs, maxSockets: 16, noDelay: true };
 
 export class HttpPeerConnector implements PeerConnector {
-  readonly #connecting: Omit<HttpPeerConnectorOptions, "tls">;
+  readonly #connecting: Omit<HttpPeerConnectorOptions, "tls" | "directory">;
   readonly #tls: PeerTlsMaterial | undefined;
   readonly #http = new HttpAgent(pooled);
   readonly #https: HttpsAgent;
@@ -51,11 +54,12 @@ export class HttpPeerConnector implements PeerConnector {
   readonly #httpsAlone: HttpsAgent;
   /** Close functions of the connections in use. */
   readonly #open = new Set<() => void>();
-  readonly #hosts = new SystemHosts();
+  readonly #hosts: SystemHosts;
 
-  constructor({ tls, ...connecting }: HttpPeerConnectorOptions) {
+  constructor({ tls, directory, ...connecting }: HttpPeerConnectorOptions) {
     this.#connecting = connecting;
     this.#tls = tls;
+    this.#hosts = new SystemHosts({ directory });
 
     // Without peer TLS settings, verify an https peer against the system's CAs, as etcd does.
     const dialer = tls ?? new TlsDialer({ caFile: "" });

@@ -17,10 +17,11 @@ interface World {
   /** DNS responses keyed by name and record type, such as `m1 AAAA`. A missing key means that the name does not exist. */
   readonly records?: Readonly<Record<string, readonly string[] | Error | Promise<string[]>>>;
   readonly timeoutMs?: number;
+  readonly directory?: SystemHostsOptions["directory"];
 }
 
 /** Returns a SystemHosts with the given hosts file, resolv.conf and fake DNS records. `asked` records every query. */
-function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: World): {
+function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000, directory }: World): {
   asked: string[];
   hosts: SystemHosts;
 } {
@@ -42,7 +43,8 @@ function machine({ hosts = "", resolv = "", records = {}, timeoutMs = 10_000 }: 
     return [{ address: "10.0.0.9", family: 4 }];
   };
   const openResolver = () => resolver;
-  return { asked, hosts: new SystemHosts({ hostsFile, resolverFile, openResolver, lookUpInSystem, timeoutMs }) };
+  const options = { hostsFile, resolverFile, openResolver, lookUpInSystem, timeoutMs, directory };
+  return { asked, hosts: new SystemHosts(options) };
 }
 
 async function addresses(hosts: SystemHosts, host: string): Promise<string[]> {
@@ -120,4 +122,15 @@ test("concurrent lookup() calls share their DNS queries, and call back as dns.lo
   assert.equal(asked.length, 2);
   const failed = new Promise((resolve) => hosts.lookup("gone", {}, (error) => resolve(error?.code)));
   assert.equal(await failed, "ENOTFOUND");
+});
+
+test("a directory takes precedence over DNS for the hosts that it knows", async () => {
+  const known: Record<string, string[]> = { moved: ["10.0.0.2"], gone: [] };
+  const stale = ["10.0.0.1"];
+  const records = { "moved A": stale, "gone A": stale, "other A": stale };
+  const { hosts } = machine({ records, directory: async (host) => known[host] });
+
+  assert.deepEqual(await addresses(hosts, "moved"), ["10.0.0.2"]);
+  await assert.rejects(addresses(hosts, "gone"), { code: "ENOTFOUND" });
+  assert.deepEqual(await addresses(hosts, "other"), stale);
 });

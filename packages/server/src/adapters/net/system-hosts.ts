@@ -7,10 +7,13 @@ import type { LookupAddress } from "node:dns";
 import { lookup, Resolver } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { isIP, type LookupFunction } from "node:net";
+import type { HostDirectory } from "../../ports/index.ts";
 
-/** Sources for name resolution. Only tests override the system defaults. */
+/** Sources for name resolution. Apart from `directory`, only tests override the system defaults. */
 export interface SystemHostsOptions {
   readonly hostsFile: string;
+  /** A source that is asked after the hosts file and before DNS. */
+  readonly directory?: HostDirectory | undefined;
   readonly resolverFile: string;
   openResolver(): Pick<Resolver, "resolve4" | "resolve6">;
   /** Resolves a host with getaddrinfo. Rejects if the host is unknown. */
@@ -96,6 +99,11 @@ export class SystemHosts {
     const listed = addressesListed(contentOf(this.#options.hostsFile), host);
     if (listed.length > 0) return listed;
     if (host === "localhost") return loopback;
+
+    const { directory } = this.#options;
+    const known = directory && (await directory(host));
+    if (known?.length === 0) throw Object.assign(new Error(`${host} has no address`), { code: "ENOTFOUND" });
+    if (known !== undefined) return known.map((address) => ({ address, family: isIP(address) }));
 
     const resolver = this.#options.openResolver();
     const names = namesToQuery(contentOf(this.#options.resolverFile), host);

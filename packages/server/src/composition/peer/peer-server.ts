@@ -74,8 +74,9 @@ export class PeerServer {
 
   private constructor(parts: PeerServerParts, tls: PeerTlsMaterial | undefined) {
     this.#parts = parts;
-    const { electionMs, localPeerAddress: localAddress } = parts.config;
-    this.#connector = new HttpPeerConnector({ tls, connectTimeoutMs: connectBaseMs + electionMs, localAddress });
+    const { electionMs, localPeerAddress: localAddress, peerDirectory: directory } = parts.config;
+    const connectTimeoutMs = connectBaseMs + electionMs;
+    this.#connector = new HttpPeerConnector({ tls, connectTimeoutMs, localAddress, directory });
   }
 
   /** Opens all `--listen-peer-urls`. If one cannot be bound, closes the others and rejects. */

@@ -5,7 +5,7 @@
  * The size comes from the Kubernetes API, because `kubectl scale` changes no flag: with a stale list, a pod that has lost its volume
  * could bootstrap a second cluster. A pod with data starts without the API. A restart, or a size of 0, never changes the membership.
  */
-import { modifiedMs, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
+import { modifiedMs, podDirectory, readPodAddresses, readStatefulSetSize, runProgram } from "../../adapters/index.ts";
 import type { PodConfig, ServerConfig } from "../../config/index.ts";
 import { requestReplacement, surveyPeers } from "../../features/joining/index.ts";
 import { RecoveryTrigger } from "../../features/recovery/index.ts";
@@ -41,8 +41,14 @@ export class StatefulSetPod {
   #loggedReason = "";
 
   constructor(pod: PodConfig, config: ServerConfig, ports: PodPorts) {
+    const peerDirectory = podDirectory({
+      clock: ports.clock,
+      podOf: (host) => pod.podOf(host),
+      readAddresses: (name) => readPodAddresses(name, pod),
+    });
+
     this.#pod = pod;
-    this.#config = config;
+    this.#config = { ...config, peerDirectory };
     this.#ports = ports;
     this.#trigger = new RecoveryTrigger({ ...ports, modifiedMs }, config);
   }
