@@ -1,4 +1,5 @@
 # The number of members. Use an odd number, or 2 with a witness. Changing it restarts no pod.
+# While this value stays the same, an upgrade keeps a size that `kubectl scale` has set.
 replicas: 3
 
 # The name of the StatefulSet, and the prefix of the other objects. Defaults to the release name. Set it only at installation.
@@ -22,7 +23,8 @@ image:
 tls:
   enabled: true
   # Existing secrets with tls.crt, tls.key and ca.crt, as cert-manager writes them. If both names are empty, the chart generates
-  # a CA and certificates that are valid for ten years. Name your own with tools that only run `helm template`, such as Argo CD.
+  # a CA and certificates that are valid for ten years. `helm uninstall` keeps the secret with that CA.
+  # Name your own with tools that only run `helm template`, such as Argo CD.
   # The members' certificate, for server and client authentication. It needs the names RELEASE.NAMESPACE.svc and
   # *.RELEASE-members.NAMESPACE.svc.CLUSTER_DOMAIN.
   memberSecret: ""
@@ -36,9 +38,10 @@ tls:
 # Name your own with tools that only run `helm template`.
 joinTokenSecret: ""
 
-# A secret with root's password under the key "password". A new cluster gets that password, and `kubectl exec POD -- etcdctl` logs in
-# with it. Changing the secret does not change the password: also run `etcdctl user passwd root`.
+# A secret with root's password, and the password's key in it. A new cluster gets that password, and `kubectl exec POD -- etcdctl`
+# logs in with it. Changing the secret does not change the password: also run `etcdctl user passwd root`.
 rootPasswordSecret: ""
+rootPasswordKey: password
 
 # Whether a new cluster starts with the user root and authentication enabled. It never changes an existing or restored cluster.
 # auto: yes, if the chart generates the certificates or rootPasswordSecret is set.
@@ -98,3 +101,20 @@ affinity: {}
 
 # Creates a PodMonitor for the Prometheus operator.
 podMonitor: false
+
+# Restricts incoming connections: only members reach the peer port. It needs a network plugin that enforces policies.
+networkPolicy:
+  enabled: false
+  # Who else reaches the client port, as the `from` list of a NetworkPolicy. Empty: all pods of this namespace.
+  # For example [{ podSelector: { matchLabels: { app.kubernetes.io/name: apisix } } }].
+  clients: []
+  # Who reaches the metrics port, in the same form. Empty: everyone.
+  metrics: []
+
+# Takes over the pods and volumes of Bitnami's etcd chart: see docs/bitnami.md. Keep these values after the move.
+bitnami:
+  # The Helm release that installed that chart, which is the pods' label app.kubernetes.io/instance.
+  # The pods keep their labels, DNS names and user ID 1001.
+  release: ""
+  # That release's secret with the key "jwt-token.pem", so that the clients' tokens stay valid.
+  jwtSecret: ""

@@ -4,7 +4,7 @@
 {{- if and .Values.tls.enabled (not .Values.tls.memberSecret) }}
 {{- $name := include "etcd-ts.name" . }}
 {{- $namespace := .Release.Namespace }}
-{{- /* An upgrade keeps the CA, so that old and new certificates trust each other. */}}
+{{- /* The CA outlives upgrades and `helm uninstall`, like the volumes, so that the clients' certificates stay valid. */}}
 {{- $stored := (lookup "v1" "Secret" $namespace (print $name "-ca")).data }}
 {{- $ca := "" }}
 {{- if $stored }}
@@ -24,6 +24,10 @@ type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-{{ $suffix }}
   labels: {{- include "etcd-ts.labels" $ | nindent 4 }}
+  {{- if eq $suffix "ca" }}
+  annotations:
+    helm.sh/resource-policy: keep
+  {{- end }}
 data:
   tls.crt: {{ b64enc $pair.Cert }}
   tls.key: {{ b64enc $pair.Key }}

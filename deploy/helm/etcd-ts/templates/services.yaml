@@ -12,7 +12,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ $name }}-members
+  name: {{ include "etcd-ts.headless" . }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
 spec:
   clusterIP: None

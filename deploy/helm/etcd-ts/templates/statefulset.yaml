@@ -2,9 +2,8 @@
 {{- $scheme := include "etcd-ts.scheme" . }}
 {{- $domain := include "etcd-ts.domain" . }}
 {{- $witness := .Values.witness | default dict }}
-{{- if lt (int .Values.replicas) 1 }}
-{{- fail "replicas must be at least 1" }}
-{{- end }}
+{{- $bitnami := .Values.bitnami | default dict }}
+{{- $passwordKey := .Values.rootPasswordKey | default "password" }}
 {{- if gt (list .Values.backup.credentialsSecret $witness.credentialsSecret | compact | uniq | len) 1 }}
 {{- fail "the backup and the witness use the same AWS_ variables: name one secret in backup.credentialsSecret and witness.credentialsSecret" }}
 {{- end }}
@@ -13,9 +12,11 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "etcd-ts.labels" . | nindent 4 }}
+  annotations:
+    etcd-ts/replicas: {{ int .Values.replicas | quote }}
 spec:
-  replicas: {{ .Values.replicas }}
-  serviceName: {{ $name }}-members
+  replicas: {{ include "etcd-ts.replicas" . }}
+  serviceName: {{ include "etcd-ts.headless" . }}
   # No pod is ready without a quorum, so after a full outage the pods must start together.
   podManagementPolicy: Parallel
   minReadySeconds: 10
@@ -27,6 +28,7 @@ spec:
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
+      automountServiceAccountToken: true
       # Service links would set variables such as ETCD_PORT.
       enableServiceLinks: false
       # Leaves time to remove members, one at a time, in a scale-down.
@@ -50,7 +52,8 @@ spec:
             {{- end }}
         {{- end }}
       {{- /* The defaults are here, because `helm upgrade --reuse-values` does not read new ones from values.yaml. */}}
-      {{- $podDefault := dict "runAsNonRoot" true "runAsUser" 1000 "runAsGroup" 1000 "fsGroup" 1000 "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
+      {{- $id := ternary 1000 1001 (empty $bitnami.release) }}
+      {{- $podDefault := dict "runAsNonRoot" true "runAsUser" $id "runAsGroup" $id "fsGroup" $id "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
       securityContext: {{- .Values.podSecurityContext | default $podDefault | toYaml | nindent 8 }}
       containers:
         - name: etcd
@@ -74,6 +77,9 @@ spec:
             - --peer-skip-client-san-verification
             {{- else }}
             - --join-token-file=/etc/etcd/join/token
+            {{- end }}
+            {{- if $bitnami.jwtSecret }}
+            - --auth-token=jwt,priv-key=/etc/etcd/jwt/jwt-token.pem,sign-method=RS256,ttl=10m
             {{- end }}
             {{- with .Values.backup }}
             {{- if .url }}
@@ -100,6 +106,10 @@ spec:
             - { name: MEMBER_CLIENT_URL, value: "{{ $scheme }}://{{ $name }}-{ordinal}.{{ $domain }}:2379" }
             - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
+            {{- /* Setting both a flag and its variable is an error, so the user's own setting replaces this one. */}}
+            {{- if not (list .Values.extraArgs .Values.extraEnv | toJson | upper | replace "-" "_" | contains "AUTO_DISARM_NOSPACE") }}
+            - { name: ETCD_AUTO_DISARM_NOSPACE, value: "true" }
+            {{- end }}
             # The ETCDCTL_ variables also serve `kubectl exec POD -- etcdctl`.
             - { name: ETCDCTL_ENDPOINTS, value: "{{ $scheme }}://localhost:2379" }
             {{- if .Values.tls.enabled }}
@@ -110,7 +120,7 @@ spec:
             {{- with .Values.rootPasswordSecret }}
             - { name: ETCDCTL_USER, value: root }
             - name: ETCDCTL_PASSWORD
-              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } }
+              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: {{ quote $passwordKey }} } }
             {{- end }}
             {{- if include "etcd-ts.initialAuth" . }}
             # These affect only a new cluster. They are variables, because an older image would reject unknown flags.
@@ -119,7 +129,7 @@ spec:
             {{- end }}
             {{- with .Values.rootPasswordSecret }}
             - name: INITIAL_ROOT_PASSWORD
-              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: password } }
+              valueFrom: { secretKeyRef: { name: {{ quote . }}, key: {{ quote $passwordKey }} } }
             {{- end }}
             {{- end }}
             {{- if .Values.restore.url }}
@@ -144,9 +154,9 @@ spec:
           # Allows an hour to wait for the cluster, restore a backup or load a large store.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
-            periodSeconds: 5
+            periodSeconds: 1
             timeoutSeconds: 5
-            failureThreshold: 720
+            failureThreshold: 3600
           livenessProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 10
@@ -154,8 +164,9 @@ spec:
             failureThreshold: 6
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
+            failureThreshold: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
           {{- $containerDefault := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) }}
           securityContext: {{- .Values.securityContext | default $containerDefault | toYaml | nindent 12 }}
@@ -171,6 +182,9 @@ spec:
             {{- if .Values.backup.keySecret }}
             - { name: backup-key, mountPath: /etc/etcd/backup-key }
             {{- end }}
+            {{- if $bitnami.jwtSecret }}
+            - { name: jwt, mountPath: /etc/etcd/jwt }
+            {{- end }}
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -184,6 +198,9 @@ spec:
         {{- end }}
         {{- with .Values.backup.keySecret }}
         - { name: backup-key, secret: { secretName: {{ quote . }} } }
+        {{- end }}
+        {{- with $bitnami.jwtSecret }}
+        - { name: jwt, secret: { secretName: {{ quote . }} } }
         {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
