@@ -1,15 +1,19 @@
-// `npm run release [-- FOLDER]`: writes the files of a release for this platform into FOLDER (default `release/`), and publishes nothing.
-// Two builds of a commit with the same Node and npm are identical. docs/install.md lists the files.
-import { createHash } from "node:crypto";
+// `npm run release -- [FOLDER] [--prebuilt]`: writes the files of a release for this platform into FOLDER (default `release/`), and
+// publishes nothing. On Linux it compiles LMDB's addon for glibc 2.28, unless `--prebuilt` is given.
+// Two builds of a commit with the same Node, npm and compiler are identical. docs/install.md lists the files.
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { checksumsOf } from "./release-checksums.mjs";
 import { dashboardPackages, libatomic, licensesOf, runtimePackages, sbomOf } from "./release-dependencies.mjs";
 import { launcherOf } from "./release-launcher.mjs";
+import { canCompileLmdb, replaceLmdbAddon } from "./release-lmdb.mjs";
 import { writeTarball } from "./release-tar.mjs";
 import { build, describeBuild, install, root, run } from "./setup.mjs";
 
-const out = resolve(process.argv[2] ?? join(root, "release"));
+const { values, positionals } = parseArgs({ allowPositionals: true, options: { prebuilt: { type: "boolean" } } });
+const out = resolve(positionals[0] ?? join(root, "release"));
 const { version, commit } = describeBuild();
 const name = `etcd-ts-v${version}-${process.platform}-${process.arch === "x64" ? "amd64" : process.arch}`;
 
@@ -33,9 +37,9 @@ writeTarball(join(out, `etcd-ts-chart-${version}.tgz`), { parent: join(root, "de
 writeArchive(unpacked);
 
 // SHA256SUMS is written last, so that it covers every other file.
-const sums = readdirSync(out).sort().map(checksumLine);
-writeFileSync(join(out, "SHA256SUMS"), sums.join(""));
-process.stdout.write(sums.join(""));
+const sums = checksumsOf(out);
+writeFileSync(join(out, "SHA256SUMS"), sums);
+process.stdout.write(sums);
 
 /**
  * Writes the tarball of an npm package, and returns a folder with its files. The output of `npm pack` is repacked, because it has
@@ -45,6 +49,11 @@ function writePackage(source, file) {
   const parent = mkdtempSync(join(work, "package-"));
   run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", parent, source]);
   run("tar", ["-xzf", join(parent, file), "-C", parent]);
+
+  // Only the clone is private, which prevents an accidental `npm publish` in it.
+  const manifest = join(parent, "package/package.json");
+  writeFileSync(manifest, readFileSync(manifest, "utf8").replace(/^ {2}"private": true,\n/m, ""));
+
   writeTarball(join(out, file), { parent, name: "package" });
   return join(parent, "package");
 }
@@ -60,6 +69,11 @@ function writeArchive(packageFolder) {
       recursive: true,
       filter: (source) => basename(source) !== "node_modules",
     });
+
+  if (process.platform === "linux" && !values.prebuilt) {
+    if (canCompileLmdb()) replaceLmdbAddon(folder);
+    else console.warn("warning: this archive needs glibc 2.34; install micromamba to build one for glibc 2.28");
+  }
 
   cpSync(process.execPath, join(folder, "runtime/node"));
   if (libatomic !== undefined) cpSync(libatomic, join(folder, "runtime/lib/libatomic.so.1"), { dereference: true });
@@ -82,12 +96,6 @@ function writeArchive(packageFolder) {
   }
 
   writeTarball(join(out, `${name}.tar.gz`), { parent: work, name });
-}
-
-/** Returns the line of SHA256SUMS for a file of the release. */
-function checksumLine(file) {
-  const content = readFileSync(join(out, file));
-  return `${createHash("sha256").update(content).digest("hex")}  ${file}\n`;
 }
 
 function fail(message) {

@@ -1,4 +1,6 @@
-# Builds the files of a release as workflow artifacts. Publishes nothing.
+# Publishes a release for a tag: the archives on the repository's releases page, and the images and the chart in its container
+# registry. It publishes to npm only if the repository has the variable PUBLISH_TO_NPM=true and the secret NPM_TOKEN.
+# The logic is in scripts/publish.mjs.
 name: Release
 
 on:
@@ -20,22 +22,45 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      - name: Check that the tag names the version
-        run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
+      - if: runner.os == 'Linux'
+        uses: mamba-org/setup-micromamba@v2
+      - if: runner.os == 'Linux'
+        run: sudo apt-get update && sudo apt-get install --yes buildah
       - run: npm run release
-      - name: Unpack and start the archive
-        run: |
-          mkdir unpacked
-          tar -xzf release/*.tar.gz -C unpacked --strip-components=1
-          unpacked/etcd --version
-      - name: Build the image from the archive
-        if: runner.os == 'Linux'
-        run: |
-          docker build -f unpacked/deploy/docker/Dockerfile -t "etcd-ts:${GITHUB_REF_NAME#v}" unpacked
-          docker run --rm "etcd-ts:${GITHUB_REF_NAME#v}" --version
-          docker save "etcd-ts:${GITHUB_REF_NAME#v}" | gzip >release/etcd-ts-image.tgz
-          cd release && sha256sum etcd-ts-image.tgz >>SHA256SUMS
+      # As root, buildah needs no user namespaces, which Ubuntu restricts.
+      - run: sudo "$(command -v node)" scripts/publish.mjs check release --tag "$GITHUB_REF_NAME"
       - uses: actions/upload-artifact@v4
         with:
-          name: release-${{ matrix.runner }}
+          name: ${{ matrix.runner }}
           path: release/
+
+  publish:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
+          registry-url: https://registry.npmjs.org
+          package-manager-cache: false
+      - uses: actions/download-artifact@v5
+        with:
+          path: built
+      - name: Push the images and the chart
+        run: |
+          echo "$GH_TOKEN" | buildah login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
+          echo "$GH_TOKEN" | helm registry login --username "$GITHUB_ACTOR" --password-stdin ghcr.io
+          node scripts/publish.mjs push built/* --out release \
+            --image "ghcr.io/$GITHUB_REPOSITORY" --charts "ghcr.io/$GITHUB_REPOSITORY_OWNER/charts"
+      - run: node scripts/publish.mjs attach release --tag "$GITHUB_REF_NAME" --repository "$GITHUB_REPOSITORY"
+      - if: vars.PUBLISH_TO_NPM == 'true'
+        run: node scripts/publish.mjs npm release --registry https://registry.npmjs.org
+        env:
+          NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}

@@ -2,14 +2,14 @@
 #
 #   docker build -f deploy/docker/Dockerfile -t etcd-ts .
 #   docker build -f deploy/docker/Dockerfile --target drop-in -t etcd-ts:drop-in .
-FROM node:26-bookworm AS build
+FROM docker.io/library/node:26-bookworm AS build
 WORKDIR /build
 COPY . source
-RUN test -d source/runtime || (cd source && rm -rf node_modules && npm run release -- ../release)
+RUN test -d source/runtime || (cd source && rm -rf node_modules && npm run release -- ../release --prebuilt)
 RUN if test -d source/runtime; then mv source etcd-ts; else mkdir etcd-ts && tar -xzf release/*.tar.gz -C etcd-ts --strip-components=1; fi
 
 # Replaces etcd's image in existing manifests: it runs as root, has no entry point, and has the commands in /usr/local/bin.
-FROM debian:bookworm-slim AS drop-in
+FROM docker.io/library/debian:bookworm-slim AS drop-in
 # The archive includes Node.
 COPY --from=build /build/etcd-ts /opt/etcd-ts
 RUN ln -s /opt/etcd-ts/etcd /opt/etcd-ts/etcdctl /opt/etcd-ts/etcdutl /usr/local/bin/

@@ -47,7 +47,7 @@ async function buildImages({ dir, defer }: Resources, rootfs: string): Promise<s
   const buildah = ["buildah", "--storage-driver=overlay", ...storage];
   const run = (...args: string[]) => output([...buildah, ...args], { cwd: join(dir, "context") });
 
-  await output(["npm", "run", "release", "--", join(dir, "release")], { cwd: workingTree });
+  await output(["npm", "run", "release", "--", join(dir, "release"), "--prebuilt"], { cwd: workingTree });
   mkdirSync(join(dir, "context"));
   await output(["sh", "-c", "tar -xzf release/*.tar.gz -C context --strip-components=1"], { cwd: dir });
 

@@ -30,7 +30,8 @@ export async function checkImage(dir: string, { fromClone }: { readonly fromClon
   const context = join(dir, "context");
   if (fromClone) await output(["git", "clone", "--quiet", workingTree, context]);
   else {
-    await output(["npm", "run", "release", "--", join(dir, "release")], { cwd: workingTree, env: needsLibatomic });
+    const release = ["npm", "run", "release", "--", join(dir, "release"), "--prebuilt"];
+    await output(release, { cwd: workingTree, env: needsLibatomic });
     mkdirSync(context);
     await output(["sh", "-c", "tar -xzf release/*.tar.gz -C context --strip-components=1"], { cwd: dir });
   }

@@ -3,11 +3,14 @@
  * `--sample` runs only the first scenario of the chart, and builds only one release. `--only containers --rootfs FOLDER` runs
  * the images with buildah.
  */
+import { join } from "node:path";
 import { type Check, defineSuite, kubeApiServer } from "../harness/index.ts";
+import { workingTree } from "../upgrade/index.ts";
 import { chartChecks } from "./chart.ts";
 import { containerChecks } from "./containers.ts";
 import { checkImage } from "./image.ts";
 import { checkMonitoring } from "./monitoring.ts";
+import { output } from "./programs.ts";
 import { checkReproducible } from "./reproducible.ts";
 import { checkSystemdUnit } from "./systemd.ts";
 
@@ -33,6 +36,10 @@ export const main = defineSuite({
   checks: ({ options, fixture }) => [
     ...chartScenarios,
     ...containerChecks(fixture, options.rootfs),
+    {
+      name: "addons: symbol versions",
+      run: async () => void (await output([process.execPath, join(workingTree, "scripts/symbol-versions.mjs")])),
+    },
     { name: "systemd unit", needs: ["systemd-analyze"], run: ({ dir }) => checkSystemdUnit(dir) },
     {
       name: "image: build steps and entry point",

@@ -1,0 +1,1 @@
+export { deployDir, output } from "./programs.ts";
