@@ -9,7 +9,7 @@ phases=(
   # These have only generous timeouts.
   "2 deploy installed"
   # These have real-time deadlines, so each has the machine to itself.
-  "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness self-management crash abuse"
+  "1 integration node-lts conformance upgrade clients journal backup dashboard chaos witness kubelet self-management crash abuse"
 )
 
 # The tools of each stage, as .ci/tools.sh names them.
@@ -24,6 +24,7 @@ declare -A needs=(
   [faults]="strace"
   [integration]="curl etcd etcdctl kube-apiserver kubectl logrotate nghttp openssl python3-grpc strace"
   [journal]="curl etcd etcdctl kube-apiserver openssl pgbouncer postgresql"
+  [kubelet]="cni-plugins conntrack containerd coredns curl etcd etcdctl helm ip iptables kubectl kubelet openssl runc"
   [node-lts]="curl etcdctl node-lts openssl"
   [self-management]="openssl"
   [simulation]="cc spin"
@@ -95,6 +96,15 @@ stage_journal() {
 
 stage_deploy() {
   step suite deploy --sample
+}
+
+stage_kubelet() {
+  local obstacle
+  if obstacle=$(bash test/src/kubelet/probe.sh 2>&1); then
+    step suite kubelet --sample
+  else
+    did_not_run "this machine cannot run a kubelet: $obstacle"
+  fi
 }
 
 stage_conformance() {

@@ -2,7 +2,7 @@
 # Installs the tools that stages need besides Node, each only if it is missing. Sourced by .ci/run.
 
 cache="${XDG_CACHE_HOME:-$HOME/.cache}/etcd-ts"
-export PATH="$PATH:/usr/sbin:$cache/tools/bin:$cache/tools-minio/bin:$cache/tools-kubectl/bin"
+export PATH="$PATH:/usr/sbin:$cache/tools/bin:$cache/tools-minio/bin:$cache/tools-kubectl/bin:$cache/tools-coredns/bin"
 
 # The active LTS of Node, in a folder that holds nothing else: the tests need the system's openssl, not conda-forge's.
 export ETCD_TS_NODE_LTS="$cache/node-26/path/node"
@@ -10,6 +10,7 @@ export ETCD_TS_NODE_LTS="$cache/node-26/path/node"
 # Debian packages whose name differs from the tool's.
 declare -A debian_packages=(
   [cc]=build-essential
+  [cni-plugins]=containernetworking-plugins
   [etcd]=etcd-server
   [etcdctl]=etcd-client
   [ip]=iproute2
@@ -21,6 +22,7 @@ declare -A debian_packages=(
 
 # Services that Debian starts when it installs a package.
 declare -A debian_services=(
+  [containerd]=containerd
   [etcd-server]=etcd
   [patroni]=patroni
   [pgbouncer]=pgbouncer
@@ -30,6 +32,7 @@ declare -A debian_services=(
 
 is_installed() {
   case $1 in
+    cni-plugins) [ -x /usr/lib/cni/bridge ] ;;
     node-lts) [ -x "$ETCD_TS_NODE_LTS" ] ;;
     postgresql) compgen -G '/usr/lib/postgresql/*/bin/initdb' ;;
     python3-*) /usr/bin/python3 -c "import ${1#python3-}" ;;
@@ -77,9 +80,10 @@ install_tools() {
     if is_installed "$tool"; then continue; fi
 
     case $tool in
-      rclone | helm | kube-apiserver | docker-compose)
+      rclone | helm | kube-apiserver | kubelet | docker-compose)
         install_from_conda_forge tools rclone kubernetes-helm kubernetes-server=1.34 docker-compose
         ;;
+      coredns) install_from_conda_forge tools-coredns coredns ;;
       minio) install_from_conda_forge tools-minio minio-server ;;
       kubectl) install_from_conda_forge tools-kubectl kubernetes-client=1.34 ;;
       node-lts)

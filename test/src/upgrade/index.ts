@@ -1,1 +1,1 @@
-export { buildRelease, type Release, releasedCommits, workingTree } from "./releases.ts";
+export { buildRelease, cacheDir, type Release, releasedCommits, workingTree } from "./releases.ts";

@@ -1,0 +1,116 @@
+/** Checks of the chart that each need a release with values of their own. */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { s3Environment } from "../backup/index.ts";
+import { deployDir, output } from "../deploy/index.ts";
+import type { Resources } from "../harness/index.ts";
+import { workingTree } from "../upgrade/index.ts";
+import { type Cluster, nodeAddress, until } from "./cluster.ts";
+import { chartDir, Release, testValues } from "./release.ts";
+
+const minioUrl = `http://${nodeAddress}:9000`;
+
+/** Release 1.2.0, from whose chart and image a release is upgraded. */
+export const previousRelease = { commit: "c80cd9f1", hasAuth: true, isStoreMigrated: false };
+
+/** The checks by name. Each may return a summary. */
+export const chartFeatures: Record<string, (cluster: Cluster, resources: Resources) => Promise<unknown>> = {
+  "NOSPACE clears by itself": async (cluster, resources) => {
+    const release = await Release.open(cluster, resources);
+    await release.install("--set=replicas=1,extraArgs={--quota-backend-bytes=4000000}");
+
+    const fill = "for n in 1 2 3 4 5 6 7 8; do head -c 1000000 /dev/urandom | etcdctl put large || exit; done";
+    await assert.rejects(release.kubectl("exec", "etcd-0", "--", "sh", "-c", fill), /database space exceeded/);
+
+    const { header } = JSON.parse(await release.etcdctl(0, "del", "large", "--write-out=json"));
+    await release.etcdctl(0, "compact", "--physical", String(header.revision));
+    await until("a put succeeds", () => release.etcdctl(0, "put", "small", "value"));
+  },
+
+  "two replicas and a witness on MinIO": async (cluster, resources) => {
+    await startMinio(cluster, resources);
+    const release = await openWithCredentials(cluster, resources);
+    await release.install("--set=replicas=2,witness.url=s3://bucket/witness,witness.credentialsSecret=s3");
+    const isReady = async () => /tolerates 1 failure/.test(await release.etcdctl(0, "doctor", "--skip=fsync"));
+    await until("the witness is ready", async () => (await isReady()) || undefined);
+
+    return release.whileWriting(await release.target({ hasTls: true }), async () => {
+      // On a cordoned node, the pod's replacement cannot start.
+      await release.kubectl("cordon", "node1");
+      try {
+        await release.kubectl("delete", "pod/etcd-0");
+        await until("the survivor writes", () => release.etcdctl(1, "put", "alone", "value"));
+      } finally {
+        await release.kubectl("uncordon", "node1");
+      }
+      await release.settle();
+    });
+  },
+
+  "backup and restore on MinIO": async (cluster, resources) => {
+    await startMinio(cluster, resources);
+    const original = await openWithCredentials(cluster, resources);
+    await original.install("--set=replicas=1,backup.url=s3://bucket/backup,backup.credentialsSecret=s3");
+
+    const { header } = JSON.parse(await original.etcdctl(0, "put", "key", "value", "--write-out=json"));
+    await until("the write is backed up", async () => {
+      const status = await original.etcdctl(0, "snapshot", "backup-status");
+      return status.includes(`newest restorable: revision ${header.revision} `) || undefined;
+    });
+    await original.close();
+
+    const restored = await openWithCredentials(cluster, resources);
+    await restored.install("--set=replicas=2,restore.url=s3://bucket/backup,backup.credentialsSecret=s3");
+    assert.equal(await restored.etcdctl(1, "get", "key"), "key\nvalue\n");
+  },
+
+  "an upgrade from 1.2.0 after kubectl scale": async (cluster, resources) => {
+    const release = await Release.open(cluster, resources);
+    const oldChart = join(resources.dir, "chart.tgz");
+    await output(["git", "archive", `--output=${oldChart}`, `${previousRelease.commit}:deploy/helm`], {
+      cwd: workingTree,
+    });
+    await release.helm("install", "etcd", oldChart, `--set=${testValues},image.tag=previous,replicas=1`);
+    await release.settle();
+    await release.kubectl("scale", "statefulset/etcd", "--replicas=3");
+    await release.expectVoters(3);
+
+    return release.whileWriting(await release.target({ hasTls: true }), async () => {
+      await release.helm("upgrade", "etcd", chartDir, "--reuse-values", "--set=image.tag=current");
+      await release.settle();
+      await release.expectVoters(3);
+    });
+  },
+
+  "the values for Milvus": async (cluster, resources) => {
+    const release = await Release.open(cluster, resources, "milvus-etcd");
+    await release.install(`--values=${deployDir}/helm/examples/milvus.yaml`);
+
+    // Milvus uses gRPC without credentials, and reads the status of its endpoints.
+    const target = await release.target({ hasTls: false });
+    const status = () => cluster.run("etcdctl", `--endpoints=${target.endpoint}`, "endpoint", "status", "-w", "json");
+    return release.whileWriting(target, async () => assert.match(await status(), /"dbSizeQuota":4294967296/));
+  },
+};
+
+/** Starts MinIO with an empty bucket on the node. */
+async function startMinio(cluster: Cluster, { dir }: Resources): Promise<void> {
+  await cluster.run("mkdir", join(dir, "bucket"));
+  const variables = [
+    `MINIO_ROOT_USER=${s3Environment.AWS_ACCESS_KEY_ID}`,
+    `MINIO_ROOT_PASSWORD=${s3Environment.AWS_SECRET_ACCESS_KEY}`,
+    "MINIO_UPDATE=off",
+    "MINIO_BROWSER=off",
+  ];
+  cluster.spawn([...variables, "minio", "server", dir, `--address=${new URL(minioUrl).host}`]);
+  await until("MinIO serves", () => cluster.run("curl", "--fail", `${minioUrl}/minio/health/cluster`));
+}
+
+/** Opens a release whose namespace has the secret `s3`, with MinIO's address and credentials. */
+async function openWithCredentials(cluster: Cluster, resources: Resources): Promise<Release> {
+  const release = await Release.open(cluster, resources);
+  const variables = { ...s3Environment, AWS_ENDPOINT_URL: minioUrl, AWS_REGION: "us-east-1" };
+  const literals = Object.entries(variables).map(([name, value]) => `--from-literal=${name}=${value}`);
+  await release.kubectl("create", "secret", "generic", "s3", ...literals);
+  return release;
+}

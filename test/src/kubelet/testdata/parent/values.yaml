@@ -1,0 +1,3 @@
+password: ""
+etcd:
+  enabled: true

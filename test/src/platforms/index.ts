@@ -1,0 +1,1 @@
+export { unpackRelease } from "./release-files.ts";
