@@ -107,10 +107,9 @@ END
   wait_for curl --silent --fail http://127.0.0.1:2381/readyz
 }
 
-# Restarts the API server whenever it has exited, except while the file api-stopped exists.
+# Restarts the API server whenever it has exited.
 keep_api_server_running() {
   while sleep 1; do
-    [ ! -e api-stopped ] || continue
     kube-apiserver --advertise-address $node --service-cluster-ip-range 10.96.0.0/12 --authorization-mode Node,RBAC \
       --etcd-servers https://127.0.0.1:2379 --etcd-cafile $pki/etcd/ca.crt \
       --etcd-certfile $pki/apiserver-etcd-client.crt --etcd-keyfile $pki/apiserver-etcd-client.key \
@@ -119,7 +118,6 @@ keep_api_server_running() {
       --service-account-issuer https://kubernetes.default.svc.cluster.local \
       --kubelet-client-certificate $pki/apiserver-kubelet-client.crt --kubelet-client-key $pki/apiserver-kubelet-client.key \
       --kubelet-preferred-address-types InternalIP >>apiserver.log 2>&1 &
-    echo $! >api-server.pid
     wait $! || true
   done
 }
