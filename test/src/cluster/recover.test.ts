@@ -36,7 +36,10 @@ test("a restored member waits beside a backup with more, and --keep backup resto
   const walDir = join(directory, "wal");
   const url = `file://${directory}/backup`;
   mkdirSync(join(directory, "backup"));
-  const { cluster, members } = await startCluster(t, 1, { flags: [`--backup-url=${url}`, `--wal-dir=${walDir}`] });
+  const keyFile = join(directory, "key");
+  writeFileSync(keyFile, "0123456789abcdef".repeat(4), { mode: 0o600 });
+  const flags = [`--backup-url=${url}`, `--backup-key-file=${keyFile}`, `--wal-dir=${walDir}`];
+  const { cluster, members } = await startCluster(t, 1, { flags });
   const [member] = members;
   const listing = () => runProgram(bin("etcdutl"), ["snapshot", "list", url]).then(({ stdout }) => stdout);
   await eventually("the backup has begun", async () => /snapshot at/.exec(await listing()) ?? undefined);

@@ -49,7 +49,10 @@ export function toolPortsOf(world: OperationsWorld, machine: Machine): ChoicePor
   return {
     clock,
     random,
-    disk: volume.disk,
+    // A restart of the server replaces the volume's handle, and the old one never responds.
+    get disk() {
+      return volume.disk;
+    },
     log: silentLogger,
     openBackend: (path) => volume.openBackend(path),
     witness: { open: async () => storage.openWitness({ host, clock }) },

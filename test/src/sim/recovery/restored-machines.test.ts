@@ -390,3 +390,17 @@ test("doctor gives the last write of each history, which a restart does not chan
   const kinds = findings.flatMap(({ alternatives = [] }) => alternatives.map(({ action }) => action.kind));
   assert.deepEqual(kinds, ["keepData", "keepData"]);
 });
+
+test("a survivor that is behind the backup lists that first, and can still restore it after --keep this", async () => {
+  const { site, leader, follower } = await RecoverySite.start({ joins: false, hasBackup: true });
+  follower.stop();
+  await site.put(leader, "new");
+  await site.pass(5_000);
+  site.stopAll();
+
+  assert.match(await site.choose(follower), /^Choices:\n.* --keep backup$/m);
+  assert.match(await site.choose(follower, "this"), /^Until you start the member, .* --keep backup$/m);
+  await site.choose(follower, "backup");
+  await site.startAlone(follower);
+  assert.ok(site.has(follower, "new"));
+});

@@ -12,7 +12,6 @@ import { setArchiveDefault } from "./archive-upkeep.ts";
 
 /** The backup to restore. The locations default to those of the member's last start, and the timeline to the default one. */
 export interface BackupChoice extends Locations {
-  readonly keyFile?: string | undefined;
   readonly timeline?: string | undefined;
 }
 
@@ -25,14 +24,17 @@ export async function restoreInPlace(
   choice: BackupChoice & { readonly dataDir: string },
 ): Promise<string[]> {
   const { disk, clock, random } = ports;
-  const { dataDir, keyFile, timeline } = choice;
-  const { walDir, backupUrl: url } = await locationsOf(disk, choice);
-  if (url === undefined) throw new Error("this member has recorded no continuous backup: pass --backup-url");
+  const { dataDir, timeline } = choice;
+  const { walDir, backupUrl: url, keyFile } = await locationsOf(disk, choice);
 
   const survivor = await readSurvivor(ports, { dataDir, walDir }).catch(() => undefined);
   const self = survivor?.membership.member(survivor.memberId);
   if (!self?.name)
-    throw new Error(`cannot read the member's name and URLs: move ${dataDir} away, and run etcdutl snapshot restore`);
+    throw new Error(
+      `cannot read the member's name and URLs: move ${dataDir} away, and run etcdutl snapshot restore BACKUP-URL ` +
+        "with its --data-dir, --name, --initial-advertise-peer-urls and --initial-cluster (docs/backup.md)",
+    );
+  if (url === undefined) throw new Error("this member has recorded no continuous backup: pass --backup-url");
 
   const scratch = { dataDir: memberPaths({ dataDir }).restoring, walDir: walDir && `${walDir}/restoring` };
   await removeScratch(disk, scratch);

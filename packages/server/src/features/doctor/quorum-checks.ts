@@ -140,7 +140,8 @@ function recoverySteps(view: ClusterView, lost: string): Step[] {
   // A holder of the witness, or a recovered cluster, has committed writes on its own. Advise only the dry run, which describes them.
   if (isWitnessHeld(view) || isWitnessFenced(view)) return [plan];
 
-  const condition = `it is stopped, and ${lost} will never return`;
+  const backup = survivor.report.backupUrl ? "the previous command shows no later writes in the backup, " : "";
+  const condition = `it is stopped, ${backup}and ${lost} will never return`;
   return [plan, { action: { kind: "recoverQuorum", ...files }, host, condition }];
 }
 

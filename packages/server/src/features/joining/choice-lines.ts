@@ -23,10 +23,12 @@ const restoring: Choice = {
   condition: "there is a continuous backup, and all other members are stopped",
   isAlone: true,
 };
+const copying: Choice = { keep: "copy", loses: "", condition: "this directory is a copy", isAlone: true };
 
 /** Describes a quarantined directory, with the comparison of its server if that is running. */
 export function waitingLines(dataDir: string, { code, reason, comparison }: StoredQuarantine): string[] {
   const cause = `This member waits (${code}): ${reason}.`;
+  if (comparison === undefined && code === "copy") return [cause, ...choiceLines(dataDir, [copying])];
   if (comparison === undefined)
     return [cause, "Start it and all other members that are left, and repeat this command to see the choices."];
 
@@ -54,11 +56,15 @@ export async function stoppedLines(ports: RequestPorts, { dataDir, walDir, backu
 
   const loses = plan?.loss === "none" ? "" : "every write that this member lacks";
   const own: Choice = { keep: "this", loses, condition: "half or more of the voters are lost for good", isAlone: true };
+  const backups =
+    backup === undefined ? [] : [end ? { ...restoring, condition: "all other members are stopped" } : restoring];
+  const isBehind = (end?.index ?? 0) > (survivor?.index ?? 0);
   const choices: Choice[] = [
+    ...(isBehind ? backups : []),
     ...(plan?.refusal === undefined ? [own] : []),
     joining,
-    ...(backup === undefined ? [] : [end ? { ...restoring, condition: "all other members are stopped" } : restoring]),
-    { keep: "copy", loses: "", condition: "this directory is a copy", isAlone: true },
+    ...(isBehind ? [] : backups),
+    copying,
   ];
 
   const report = [...lines, ...(plan?.refusal === undefined ? [] : [`That is refused: ${plan.refusal}.`])];

@@ -7,7 +7,7 @@ import { memberPaths } from "../../member/index.ts";
 import type { Disk } from "../../ports/index.ts";
 import { type RecoveryOptions, type RequestPorts, requestRecovery } from "../recovery/index.ts";
 import { stoppedLines, waitingLines } from "./choice-lines.ts";
-import type { Choice, Keep } from "./choices.ts";
+import { type Choice, type Keep, recoverCommand } from "./choices.ts";
 import { removeJoinRequest, requestJoin } from "./join-intent.ts";
 import { comparisonTiming } from "./joining-timing.ts";
 import { endQuarantine, readQuarantine, type StoredQuarantine, writeDecision, writeQuarantine } from "./quarantine.ts";
@@ -167,11 +167,17 @@ async function recoverAlone(
     renewsWitness: true,
   };
 
-  const { outcome, plan, lines } = await ports.whileStopped(async () => {
+  const { outcome, plan, lines, backup } = await ports.whileStopped(async () => {
     if (waiting !== undefined) await writeDecision(ports.disk, dataDir, undefined);
     return requestRecovery(ports, request);
   });
-  onReport(lines);
+
+  // The report compares the data with its cluster's, which a separate copy leaves alone.
+  if (keep !== "copy") onReport(lines);
   if (outcome === "refused") throw new Error(`refused the recovery: ${plan?.refusal}`);
   if (outcome !== "scheduled") throw new Error(`${dataDir} holds no member's data`);
+
+  const isBehind = backup !== undefined && !(backup instanceof Error) && backup.index > (plan?.index ?? 0);
+  if (isBehind && keep === "this" && !request.isImmediate)
+    onReport([`Until you start the member, this keeps the later writes instead: ${recoverCommand(dataDir, "backup")}`]);
 }

@@ -129,7 +129,8 @@ export class QuorumRecovery {
 
     // On failure, only warn: a member must be able to start on a full disk, and `etcdutl recover-quorum` has flags for these
     // locations.
-    await recordLocations(disk, dataDir, { walDir, backupUrl: backupUrlOf(ports) }).catch((error: Error) =>
+    const locations = { walDir, backupUrl: backupUrlOf(ports), keyFile: ports.backup?.keyFile };
+    await recordLocations(disk, dataDir, locations).catch((error: Error) =>
       ports.log.warn("failed to record the WAL and backup locations", { error: error.message }),
     );
   }

@@ -35,7 +35,12 @@ const pollMs = 1_000;
 /** The I/O interfaces of a starting member that a recovery uses. */
 export interface ForcedStartPorts extends RecoveryPorts {
   readonly backup?:
-    | { readonly store: ObjectStore; readonly url?: string; readonly uploader?: string | undefined }
+    | {
+        readonly store: ObjectStore;
+        readonly url?: string;
+        readonly uploader?: string | undefined;
+        readonly keyFile?: string | undefined;
+      }
     | undefined;
 }
 

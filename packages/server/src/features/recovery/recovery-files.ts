@@ -2,7 +2,7 @@
  * The files of a recovery in a data directory:
  *
  *   member/RECOVER_QUORUM    the request, which the next start carries out or cancels, and removes before it serves anyone
- *   member/locations.json    the `--wal-dir` and `--backup-url` of the last start, for `etcdutl recover-quorum`
+ *   member/locations.json    the `--wal-dir`, `--backup-url` and key files of the last start, for `etcdutl recover`
  *   member/DRILL             on the copy of a drill: the backup URL of its original, which it must never use
  *   recovery-tokens          the used `--once` tokens; outside `member`, so that they also cover a later member on the volume
  */
@@ -44,6 +44,8 @@ export interface RecoveryRequest {
 export interface Locations {
   readonly walDir?: string | undefined;
   readonly backupUrl?: string | undefined;
+  /** The paths of the backup's key files, separated by commas. */
+  readonly keyFile?: string | undefined;
 }
 
 /**
@@ -103,15 +105,18 @@ export async function spendToken(disk: Disk, { dataDir, once }: { dataDir: strin
  */
 export async function readLocations(disk: Disk, dataDir: string): Promise<Locations> {
   const fields = objectIn((await readTextFile(disk, locationsPath(dataDir))) ?? "{}") ?? {};
-  return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]) };
+  const keyFile = textOf(fields["keyFile"]);
+  return { walDir: textOf(fields["walDir"]), backupUrl: textOf(fields["backupUrl"]), keyFile };
 }
 
 /** Records the WAL and backup locations that this start uses, unless they are unchanged. */
-export async function recordLocations(disk: Disk, dataDir: string, { walDir, backupUrl }: Locations): Promise<void> {
+export async function recordLocations(disk: Disk, dataDir: string, locations: Locations): Promise<void> {
+  const { walDir, backupUrl, keyFile } = locations;
   const known = await readLocations(disk, dataDir);
-  if (known.walDir === walDir && known.backupUrl === backupUrl) return;
+  if (known.walDir === walDir && known.backupUrl === backupUrl && known.keyFile === keyFile) return;
 
-  await replaceTextFile(disk, { path: locationsPath(dataDir), text: `${JSON.stringify({ walDir, backupUrl })}\n` });
+  const text = `${JSON.stringify({ walDir, backupUrl, keyFile })}\n`;
+  await replaceTextFile(disk, { path: locationsPath(dataDir), text });
 }
 
 /** Records durably that the data directory is a drill's copy of a member that has this backup URL. */
